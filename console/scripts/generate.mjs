@@ -38,6 +38,7 @@ const omitted = {
     rpcs: ["GetState", "RecordUse", "GetNodeState"],
     messages: /^(GetAccessState|RecordUse|GetNodeAccess)(Request|Response)$/,
   },
+  "sojourn/v1/suppressions.proto": { rpcs: ["GetListing"], messages: /^ConsentListing/ },
   "sojourn/v1/alerts.proto": { rpcs: ["GetShardCounts"], messages: /^GetAlertCounts/ },
   "sojourn/v1/backups.proto": { rpcs: ["Prepare"], messages: /^PrepareBackup/ },
   "sojourn/v1/cluster.proto": { rpcs: ["WatchTopology"], messages: /Topology/ },

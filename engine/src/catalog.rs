@@ -22,6 +22,7 @@ pub mod path_definitions;
 pub mod revised;
 pub mod secrets;
 pub mod sending;
+pub mod staff;
 pub mod suppressions;
 mod titles;
 pub mod topics;

@@ -4,6 +4,7 @@ mod audit;
 mod credentials;
 mod downloads;
 mod exposure;
+mod former_staff;
 mod lifecycle;
 mod login_security;
 mod offboarding;

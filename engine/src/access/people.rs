@@ -18,15 +18,6 @@ impl AccessState {
         })
     }
 
-    /// Whether an address belongs to a person who is disabled or has lost every profile. They get no reports or alerts.
-    pub fn is_blocked(&self, address: &str) -> bool {
-        self.principals().any(|principal| {
-            principal.account.is_none()
-                && (principal.disabled || principal.grants.is_empty())
-                && principal.name.eq_ignore_ascii_case(address)
-        })
-    }
-
     /// The keys of authenticator apps that are sealed under the nodes' key for secrets.
     pub fn sealed_values(&self) -> impl Iterator<Item = &[u8]> {
         self.principals()

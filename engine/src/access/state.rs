@@ -3,7 +3,9 @@
 use super::profile::ADMIN;
 use super::token::{self, CredentialId};
 use super::{EVERYWHERE, EXTERNAL, Permissions, SUPER_ADMIN, built_in};
-use sojourn_proto::stored::{self, AccessChange, Credential, FormerPrincipal, Principal};
+use sojourn_proto::stored::{
+    self, AccessChange, Credential, Departure, FormerPrincipal, Principal,
+};
 use sojourn_proto::v1::{Grant, Profile};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,6 +13,8 @@ use subtle::ConstantTimeEq;
 
 /// The most names of deleted principals that are kept. The oldest make room, service accounts before people.
 const FORMER_NAMES: usize = 100_000;
+/// The most departures that are kept. The oldest make room.
+const DEPARTURES: usize = 100_000;
 
 /// Principals, their credentials and custom profiles. Times are microseconds since 1970.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -29,6 +33,7 @@ pub struct AccessState {
     /// The service account that each certificate name identifies.
     certificates: BTreeMap<String, u64>,
     former: Arc<Vec<FormerPrincipal>>,
+    departures: Arc<Vec<Departure>>,
 }
 
 /// Why a token is not accepted.
@@ -71,6 +76,11 @@ impl AccessState {
     /// The deleted principals whose names the audit trail may still need, in order of deletion.
     pub fn former(&self) -> &[FormerPrincipal] {
         &self.former
+    }
+
+    /// The profiles that people have lost, oldest first.
+    pub fn departures(&self) -> &[Departure] {
+        &self.departures
     }
 
     /// The ID for a new principal. IDs are never reused.
@@ -213,6 +223,14 @@ impl AccessState {
         if let Some(before) = change.forget_names_before {
             Arc::make_mut(&mut self.former).retain(|former| former.deleted_at >= before);
         }
+        for departure in change.departures {
+            let all = Arc::make_mut(&mut self.departures);
+            all.retain(|known| *known != departure);
+            if all.len() >= DEPARTURES {
+                all.remove(0);
+            }
+            all.push(departure);
+        }
         for id in change.delete_principals {
             if let Some(at) = change.deleted_at {
                 self.keep_name(id, at);
@@ -289,6 +307,7 @@ impl AccessState {
             logins: Some(self.logins.clone()),
             last_principal: self.last_principal,
             former: self.former.to_vec(),
+            departures: self.departures.to_vec(),
             principals: self.principals().map(|p| (**p).clone()).collect(),
             credentials: self.credentials().map(|c| (**c).clone()).collect(),
             profiles: self.custom_profiles().map(|p| (**p).clone()).collect(),
@@ -301,6 +320,7 @@ impl AccessState {
         let mut state = AccessState {
             last_principal: stored.last_principal,
             former: Arc::new(stored.former),
+            departures: Arc::new(stored.departures),
             ..AccessState::default()
         };
         let everything = AccessChange {

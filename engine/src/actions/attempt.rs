@@ -176,6 +176,11 @@ pub trait ActionRunner: Remote {
         Standing::Wanted
     }
 
+    /// Why a colleague must not be given a task, if they have been disabled or removed.
+    fn staff_refusal(&self, _workspace: &str, _to: &str) -> Option<String> {
+        None
+    }
+
     /// The turns in which the shards of this node fire timers; `None`: all at once.
     fn turns(&self) -> Option<Arc<Semaphore>> {
         None
@@ -263,6 +268,13 @@ impl ActionRunner for ActionContext {
     ) -> Standing {
         // The attempt waits for the sweep instead, because deferring it also updates the record.
         gate::screen(self, view, workspace, who, owed, Some(resumed), &|_| true).standing
+    }
+
+    fn staff_refusal(&self, workspace: &str, to: &str) -> Option<String> {
+        self.endpoints
+            .catalog_state()
+            .check_staff(workspace, to)
+            .err()
     }
 
     fn turns(&self) -> Option<Arc<Semaphore>> {

@@ -14,7 +14,8 @@ pub(super) fn has_address(context: &ActionContext, workspace: &str, address: &st
     listed.is_ok_and(|listed| catalog.is_erased_address(workspace, &listed))
 }
 
-/// Suppresses the addresses in a signal or, if it has none, those that the erased customer had. Returns whether there were any.
+/// Suppresses the addresses in a signal or, if it has none, those that the erased customer had, together with their key.
+/// Returns whether there were any.
 pub(super) async fn opt_out(
     context: &ActionContext,
     customer: &CustomerKey,
@@ -22,19 +23,26 @@ pub(super) async fn opt_out(
     at: i64,
 ) -> Result<bool, String> {
     let addresses = hashed_addresses(context, customer, signal);
-    for address in &addresses {
-        let entry = Suppression {
-            address: address.clone(),
-            reason: SuppressionReason::Unsubscribed.into(),
-            at,
-            ..Suppression::default()
-        };
-        context
-            .authority
-            .suppress(&customer.workspace, entry)
-            .await?;
+    if addresses.is_empty() {
+        return Ok(false);
     }
-    Ok(!addresses.is_empty())
+    let workspace = &*customer.workspace;
+    let record = RecordId::of(workspace, &customer.key);
+    let lasting = context
+        .endpoints
+        .catalog_state()
+        .new_lasting_opt_out(workspace, record, at);
+    let mut entries = Vec::from_iter(lasting);
+    entries.extend(addresses.into_iter().map(|address| Suppression {
+        address,
+        reason: SuppressionReason::Unsubscribed.into(),
+        at,
+        ..Suppression::default()
+    }));
+    for entry in entries {
+        context.authority.suppress(workspace, entry).await?;
+    }
+    Ok(true)
 }
 
 fn hashed_addresses(
@@ -48,8 +56,7 @@ fn hashed_addresses(
     let mut hashed: BTreeSet<String> = given.map(|a| hashed_address(workspace, &a)).collect();
     if hashed.is_empty() {
         let record = RecordId::of(workspace, &customer.key).to_string();
-        let erasures = catalog.erasures.of_record(&record);
-        hashed.extend(erasures.flat_map(|erasure| erasure.addresses));
+        hashed.extend(catalog.erasures.addresses_of(&record));
     }
     hashed
 }

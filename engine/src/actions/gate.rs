@@ -9,14 +9,15 @@ use super::attempt::{ActionContext, Attempt, CustomerSnapshot};
 use super::recipients;
 use crate::catalog::View;
 use crate::catalog::broadcasts::withdrawal;
-use crate::catalog::consent::is_in_force;
+use crate::catalog::consent::{Inquiry, Objection};
 use crate::catalog::topics::Subscriber;
 use crate::clock;
 use futures::future::BoxFuture;
 use sojourn_journey::action_kind::Destination;
 use sojourn_journey::broadcast;
+use sojourn_journey::contact::EMAIL;
 use sojourn_journey::contact::message::Standing;
-use sojourn_journey::contact::reader::Reader;
+use sojourn_journey::contact::reader::{Reader, is_own_address};
 pub use sojourn_journey::contact::screen::Audience;
 use sojourn_journey::contact::screen::{Screen, Screened};
 use sojourn_journey::contact::topic::skip_reason;
@@ -24,8 +25,7 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::execution::{Execution, Owed};
 use sojourn_journey::time::{Span, Time};
-use sojourn_proto::v1::{Suppression, SuppressionReason, TopicChoice};
-use std::collections::BTreeSet;
+use sojourn_proto::v1::{ConsentListing, Suppression, SuppressionReason};
 
 /// How long a message waits when the check cannot be completed.
 const RETRY_CHECK: Span = Span::from_seconds(1);
@@ -35,19 +35,13 @@ pub trait Authority: Send + Sync {
     /// Confirms that this node still owns a shard and has applied everything that was acknowledged.
     fn confirm_ownership(&self, shard: u16) -> BoxFuture<'_, Result<(), String>>;
 
-    /// The suppression list's entries for an address, apart from those with a topic, including every acknowledged change.
-    fn suppressions<'a>(
-        &'a self,
-        workspace: &'a str,
-        address: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<Suppression>, String>>;
-
-    /// A person's choices of topics, including every acknowledged change.
-    fn topics<'a>(
+    /// What the suppression list says about a person, including every acknowledged change.
+    fn listing<'a>(
         &'a self,
         workspace: &'a str,
         who: Subscriber,
-    ) -> BoxFuture<'a, Result<Vec<TopicChoice>, String>>;
+        with_topics: bool,
+    ) -> BoxFuture<'a, Result<ConsentListing, String>>;
 
     /// Reserves a place under an entry rule's cap, and returns whether there was one.
     fn reserve_entry(
@@ -129,7 +123,7 @@ pub(super) fn readdressed(context: &ActionContext, attempt: &Attempt) -> Option<
 /// # Errors
 /// The result to record instead of sending.
 pub async fn admit(context: &ActionContext, attempt: &Attempt) -> Result<Audience, AttemptResult> {
-    admit_with(context, attempt, |_| true).await
+    admit_with(context, attempt, |_, _| true).await
 }
 
 /// As [`admit`], for a message that is not sent until [`confirm`] has passed. Asking the cluster is the costliest part of the
@@ -141,26 +135,62 @@ pub(super) async fn admit_provisionally(
     context: &ActionContext,
     attempt: &Attempt,
 ) -> Result<Audience, AttemptResult> {
-    let is_doubtful = |customer: &Customer| is_clear(context, attempt, customer) != Some(true);
+    let is_doubtful = |customer: &Customer, audience| {
+        let Ok(inquiry) = inquiry(context, attempt, customer, audience) else {
+            return true;
+        };
+        let catalog = context.endpoints.catalog_state();
+        let listing = catalog.listing(&attempt.customer.workspace, &inquiry.subscriber(), None);
+        !inquiry.topics.is_empty() || inquiry.objection(&listing).is_some()
+    };
     admit_with(context, attempt, is_doubtful).await
 }
 
-/// Whether a message has no topic, and this node's copy of the suppression list has none of its recipients.
-fn is_clear(context: &ActionContext, attempt: &Attempt, customer: &Customer) -> Option<bool> {
-    let (view, workspace) = (attempt.shard.as_ref()?.view(), &*attempt.customer.workspace);
-    let addresses = recipients::addresses(&view, workspace, customer, &attempt.action).ok()?;
-    let catalog = context.endpoints.catalog_state();
-    let is_listed = |address: &String| !catalog.suppressions_of(workspace, address).is_empty();
-    let has_topic = attempt.with_definition(|action, _| {
-        action.options.topic.is_some() || action.options.call_topic.is_some()
-    })?;
-    Some(!has_topic && !addresses.iter().any(is_listed))
+/// Describes an attempt for the consent lookup. Fails if its recipient is unreadable, or is a colleague who has left.
+fn inquiry<'a>(
+    context: &ActionContext,
+    attempt: &Attempt,
+    customer: &'a Customer,
+    audience: Audience,
+) -> Result<Inquiry<'a>, AttemptResult> {
+    let options = attempt.with_definition(|action, _| action.options.clone());
+    let (Some(shard), Some(options)) = (&attempt.shard, options) else {
+        return Err(postpone("the message's definition cannot be read"));
+    };
+    let (workspace, action) = (&*attempt.customer.workspace, &attempt.action);
+    let reader = match action.kind.goes_to(Destination::Relay) {
+        true => attempt.reader(),
+        false => Reader::Customer,
+    };
+    let recipients = recipients::addresses(&shard.view(), workspace, customer, action);
+    let recipients = recipients.map_err(|why| AttemptResult::Failed { error: why.into() })?;
+    let is_someone_else = |to: &&String| match action.kind.goes_to(Destination::Relay) {
+        true => reader == Reader::Other,
+        false => {
+            to.contains('@') && customer.address(EMAIL).is_some() && !is_own_address(to, customer)
+        }
+    };
+    for to in recipients.iter().filter(is_someone_else) {
+        let allowed = context.endpoints.catalog_state().check_staff(workspace, to);
+        allowed.map_err(|error| AttemptResult::Failed { error })?;
+    }
+    Ok(Inquiry {
+        customer,
+        audience,
+        recipients,
+        reaches_customer: reader == Reader::Customer,
+        topics: options
+            .call_topic
+            .into_iter()
+            .chain(options.topic)
+            .collect(),
+    })
 }
 
 async fn admit_with(
     context: &ActionContext,
     attempt: &Attempt,
-    must_confirm: impl FnOnce(&Customer) -> bool,
+    must_confirm: impl FnOnce(&Customer, Audience) -> bool,
 ) -> Result<Audience, AttemptResult> {
     attempt.start().await;
     let (audience, customer) = screen_attempt(context, attempt)?;
@@ -177,7 +207,7 @@ async fn admit_with(
             .map_err(|why| postpone(&why))?,
         false => Default::default(),
     };
-    if must_confirm(&customer) {
+    if must_confirm(&customer, audience) {
         confirm(context, attempt).await?;
     }
     if limited {
@@ -199,41 +229,19 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
     if matches!(audience, Audience::Record | Audience::System) {
         return Ok(());
     }
-    let addresses = recipients::addresses(&shard.view(), workspace, &customer, &attempt.action);
-    let addresses = addresses.map_err(|why| AttemptResult::Failed { error: why.into() })?;
-    let listed = async {
-        let mut entries = Vec::new();
-        for address in &addresses {
-            entries.extend(context.authority.suppressions(workspace, address).await?);
-        }
-        Ok(entries)
-    };
-    let refusal = async {
-        match audience {
-            Audience::Customer => topic_refusal(context, attempt, &customer, &addresses).await,
-            _ => Ok(None),
-        }
-    };
-    let owned = context.authority.confirm_ownership(shard.shard);
-    let (entries, refusal, ()) = futures::future::try_join3(listed, refusal, owned)
-        .await
-        .map_err(|why: String| postpone(&why))?;
-    for entry in entries {
-        if entry.reason() != SuppressionReason::Unsubscribed {
-            return Err(blocked(&entry, audience));
-        }
-        if audience != Audience::Customer {
-            continue;
-        }
-        let is_email = attempt.action.kind.goes_to(Destination::Relay);
-        if is_in_force(&entry, &customer) || (is_email && attempt.reader() != Reader::Customer) {
-            return Err(blocked(&entry, audience));
-        }
-        // The customer has given explicit consent since. A failure only leaves the entry for the next message to remove.
-        let _ = context.authority.lift(workspace, entry).await;
+    let inquiry = inquiry(context, attempt, &customer, audience)?;
+    let (authority, with_topics) = (&context.authority, !inquiry.topics.is_empty());
+    let listing = authority.listing(workspace, inquiry.subscriber(), with_topics);
+    let (listing, ()) =
+        futures::future::try_join(listing, authority.confirm_ownership(shard.shard))
+            .await
+            .map_err(|why| postpone(&why))?;
+    if let Some(objection) = inquiry.objection(&listing) {
+        return Err(refused(&objection, audience));
     }
-    if let Some(reason) = refusal {
-        return Err(AttemptResult::Skipped { reason });
+    for entry in inquiry.superseded(listing) {
+        // A failure only leaves the entry for the next message to remove.
+        let _ = authority.lift(workspace, entry).await;
     }
     let (_, current) = screen_attempt(context, attempt)?;
     // The other customer may have left the topic.
@@ -241,33 +249,6 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
         return Err(postpone("the customer has just been merged"));
     }
     Ok(())
-}
-
-/// Why a message must be skipped, if it has a topic that the customer or a recipient does not get.
-async fn topic_refusal(
-    context: &ActionContext,
-    attempt: &Attempt,
-    customer: &Customer,
-    recipients: &BTreeSet<String>,
-) -> Result<Option<String>, String> {
-    let options = attempt.with_definition(|action, _| action.options.clone());
-    let options = options.ok_or("the message's topic cannot be read")?;
-    if options.topic.is_none() && options.call_topic.is_none() {
-        return Ok(None);
-    }
-    let mut who = Subscriber::of(customer);
-    who.addresses.extend(recipients.iter().cloned());
-    let choices = context
-        .authority
-        .topics(&attempt.customer.workspace, who)
-        .await?;
-    let names = [options.call_topic, options.topic];
-    let choice = names
-        .iter()
-        .flatten()
-        .find_map(|name| choices.iter().find(|choice| choice.topic == *name));
-    let refused = choice.filter(|choice| !choice.subscribed);
-    Ok(refused.map(|choice| skip_reason(&choice.topic, choice.unsubscribed_at.is_some())))
 }
 
 /// An admitted message was not sent after all, so it no longer counts towards caps.
@@ -337,14 +318,20 @@ fn screen_attempt(
     }
 }
 
-fn blocked(entry: &Suppression, audience: Audience) -> AttemptResult {
-    let why = match entry.reason() {
-        SuppressionReason::Unsubscribed => "unsubscribed",
-        SuppressionReason::HardBounce => "hard bounce",
-        SuppressionReason::Complaint => "complaint",
-        SuppressionReason::Manual | SuppressionReason::Unspecified => "added manually",
+fn refused(objection: &Objection, audience: Audience) -> AttemptResult {
+    let reason = match objection {
+        Objection::Unsubscribed => "the customer has unsubscribed".to_owned(),
+        Objection::Topic(choice) => skip_reason(&choice.topic, choice.unsubscribed_at.is_some()),
+        Objection::Listed(entry) => {
+            let why = match entry.reason() {
+                SuppressionReason::Unsubscribed => "unsubscribed",
+                SuppressionReason::HardBounce => "hard bounce",
+                SuppressionReason::Complaint => "complaint",
+                SuppressionReason::Manual | SuppressionReason::Unspecified => "added manually",
+            };
+            format!("{} is on the suppression list ({why})", entry.address)
+        }
     };
-    let reason = format!("{} is on the suppression list ({why})", entry.address);
     match audience {
         // A notification that staff never get must not go unnoticed, so it becomes an incident.
         Audience::Staff => AttemptResult::Failed { error: reason },

@@ -1,45 +1,55 @@
 //! Finds the entries of the suppression list that apply to an address or a customer.
 
+mod inherited;
+mod lookup;
+
+pub use inherited::is_lasting;
+pub use lookup::{Inquiry, Objection};
+
 use super::CatalogState;
 use super::address::dialling::{self, Country};
 use super::address::{Recipients, normalize};
 use crate::clock;
 use crate::erasure::hashed_address;
-use sojourn_journey::address::ADDRESSES;
 use sojourn_journey::contact::reader::is_own_address;
 use sojourn_journey::contact::{ContactPolicy, EMAIL, consent};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::phone::Phone;
 use sojourn_journey::time::Time;
-use sojourn_proto::v1::{CustomerConsent, Suppression, SuppressionReason};
+use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::collections::BTreeSet;
 
 /// The name under which a workspace's contact policy is stored.
 pub const POLICY: &str = "contact";
 
 /// Whether an entry, shown with its readable address, applies to a customer. Explicit consent overrides an older opt-out of
-/// the address that it was given for, but no other reason. Consent that is dated in the future overrides nothing.
+/// the address that it was given for, but no other reason.
 pub fn is_in_force(entry: &Suppression, customer: &Customer) -> bool {
-    let overrides = |at: Time| {
-        at.0 > entry.at && !clock::is_future(at.0) && consent_covers(customer, at, &entry.address)
-    };
     entry.reason() != SuppressionReason::Unsubscribed
-        || !consent::resubscribed_at(customer).is_some_and(overrides)
+        || !(consent_after(customer, entry.at) && consent_covers(customer, &entry.address))
 }
 
-/// Consent to email says nothing about a text message's STOP, or about another person's address.
-fn consent_covers(customer: &Customer, at: Time, address: &str) -> bool {
+/// Whether the customer has given explicit consent since a time. Consent that is dated in the future does not count.
+fn consent_after(customer: &Customer, time: i64) -> bool {
+    let is_later = |at: &Time| at.0 > time && !clock::is_future(at.0);
+    let Some(at) = consent::resubscribed_at(customer).filter(is_later) else {
+        return false;
+    };
     // If two identified customers were merged since, the consent may have been the other one's.
     let is_repeated = |name: &str| customer.owned().filter(|i| i.name == name).count() > 1;
     let mut later = customer.links.linked.iter().filter(|link| link.at > at);
-    let is_merged = later.any(|link| {
+    !later.any(|link| {
         let name = &link.identifier.name;
         (*name == customer.key.name || name == EMAIL) && is_repeated(name)
-    });
+    })
+}
+
+/// Consent to email says nothing about a text message's STOP, or about another person's address.
+fn consent_covers(customer: &Customer, address: &str) -> bool {
     let own = addresses_of(customer, EMAIL);
     let is_own =
         own.contains(address) || (address.contains('@') && is_own_address(address, customer));
-    !is_merged && (is_own || (own.is_empty() && !has_other_number(customer, address)))
+    is_own || (own.is_empty() && !has_other_number(customer, address))
 }
 
 /// Whether an address is a phone number, and the customer is known to have a different one.
@@ -102,36 +112,6 @@ impl CatalogState {
         entries
     }
 
-    /// Those of the entries that apply to every topic, shown with the normalised `address` that matched them.
-    pub fn blocks_of(&self, workspace: &str, address: &str) -> Vec<Suppression> {
-        let mut entries = self.suppressions_of(workspace, address);
-        entries.retain(|entry| entry.topic.is_empty());
-        for entry in &mut entries {
-            address.clone_into(&mut entry.address);
-        }
-        entries
-    }
-
-    /// Describes a customer's consent, with the functions that the check before sending uses.
-    pub fn consent(&self, workspace: &str, customer: &Customer) -> CustomerConsent {
-        let addresses: BTreeSet<String> = ADDRESSES
-            .into_iter()
-            .flat_map(|name| addresses_of(customer, name))
-            .collect();
-        let entries = (addresses.iter()).flat_map(|address| self.blocks_of(workspace, address));
-        let (opt_outs, blocks): (Vec<_>, Vec<_>) = entries
-            .filter(|entry| is_in_force(entry, customer))
-            .partition(|entry| entry.reason() == SuppressionReason::Unsubscribed);
-        let recorded = consent::unsubscribed_at(customer).map(|at| at.0);
-        let is_phone = |entry: &Suppression| !entry.address.contains('@');
-        CustomerConsent {
-            phone_only: recorded.is_none() && !opt_outs.is_empty() && opt_outs.iter().all(is_phone),
-            unsubscribed_at: recorded.or(opt_outs.iter().map(|entry| entry.at).max()),
-            resubscribed_at: consent::resubscribed_by(customer).map(|at| at.0),
-            blocks,
-        }
-    }
-
     /// A phone number, with the workspace's country if the number needs one.
     fn read_phone(&self, workspace: &str, text: &str) -> Option<(Phone, Option<&'static Country>)> {
         if text.contains('@') {
@@ -156,6 +136,7 @@ mod tests {
     use super::*;
     use sojourn_journey::signal::Identifier;
     use sojourn_proto::stored::SuppressionChange;
+    use sojourn_proto::v1::CustomerConsent;
 
     #[test]
     fn consent_overrides_older_opt_outs_but_not_bounces() {

@@ -119,6 +119,16 @@ impl Erasures {
             })
     }
 
+    /// The hashed addresses that a record's customer had when they were erased, even if their batch has not finished.
+    pub fn addresses_of(&self, id: &str) -> Vec<String> {
+        let batches = self.find(Term::Candidate(id), AFTER_ALL_IDS);
+        let candidates = batches
+            .flat_map(|batch| batch.candidates)
+            .filter(|candidate| candidate.records.iter().any(|record| record == id));
+        let erasures = self.of_record(id).chain(candidates);
+        erasures.flat_map(|erasure| erasure.addresses).collect()
+    }
+
     /// The erasures of a hashed address, newest first.
     pub fn of_address(&self, hashed: &str) -> impl Iterator<Item = Erasure> {
         self.find(Term::Address(hashed), AFTER_ALL_IDS)

@@ -34,9 +34,9 @@ struct List {
     by_hash: PackedMap,
     /// The size of the entries in the stored catalog.
     stored_bytes: usize,
-    /// The number of entries with a topic.
+    /// The number of addresses' entries with a topic.
     with_topic: usize,
-    /// How many of those are [customers' choices](is_choice).
+    /// The number of [customers' choices](is_choice).
     choices: usize,
 }
 
@@ -99,7 +99,7 @@ impl List {
             self.stored_bytes -= stored_len(&entry_from((&key, &old)));
             return;
         }
-        self.with_topic += usize::from(!topic.is_empty());
+        self.with_topic += usize::from(!topic.is_empty() && !is_choice(reason));
         self.choices += usize::from(is_choice(reason));
         if let Some(indexed) = index_key(workspace, &address, &key) {
             self.by_hash.insert(&indexed, &[]);
@@ -109,7 +109,7 @@ impl List {
     fn remove(&mut self, workspace: &str, entry: &Suppression) {
         let key = key_of(&entry.address, entry.reason, &entry.topic);
         if let Some(old) = self.entries.remove(&key) {
-            self.with_topic -= usize::from(!entry.topic.is_empty());
+            self.with_topic -= usize::from(!entry.topic.is_empty() && !is_choice(entry.reason));
             self.choices -= usize::from(is_choice(entry.reason));
             self.stored_bytes -= stored_len(&entry_from((&key, &old)));
             if let Some(indexed) = index_key(workspace, &entry.address, &key) {
@@ -196,8 +196,7 @@ impl Suppressions {
 
     /// Whether any of those has a topic.
     pub fn has_topics(&self, workspace: &str) -> bool {
-        let list = self.list(workspace);
-        list.with_topic > list.choices
+        self.list(workspace).with_topic > 0
     }
 
     /// The number of entries in all workspaces.

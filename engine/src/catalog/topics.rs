@@ -14,7 +14,7 @@ use sojourn_journey::signal::Identifier;
 use sojourn_proto::v1::{GetTopicsRequest, Suppression, TopicChoice};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The reason of an entry which says that a customer has left its topic. It overrides [`JOINED`].
+/// The reason of an entry which says that a customer has left its topic, or all of them if it has none. It overrides [`JOINED`].
 pub const LEFT: i32 = 100;
 /// The reason of an entry which says that a customer has subscribed to its topic.
 pub const JOINED: i32 = 101;

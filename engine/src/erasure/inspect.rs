@@ -10,7 +10,6 @@ use crate::shard::decision::Decision;
 use crate::shard::read::{self, ReadError, Replica};
 use sojourn_journey::action_kind::Destination;
 use sojourn_journey::address::ADDRESSES;
-use sojourn_journey::contact::consent;
 use sojourn_journey::event::{Action, EventKind};
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::time::Time;
@@ -97,14 +96,14 @@ pub fn inspect(
         hashed_address(workspace, listed.as_ref().unwrap_or(address))
     };
     found.addresses = addresses.iter().map(hashed).collect();
-    if let Some(at) = consent::unsubscribed_at(customer) {
+    if let Some(at) = definitions.state.opt_out_to_keep(workspace, customer) {
         // Messages go to the current address even if linking has given it to someone who shares it.
         let current = ADDRESSES.iter().filter_map(|name| customer.address(name));
         let current = current
             .flat_map(|text| Recipients::read(&text).addresses)
             .collect();
         found.opted_out = addresses.union(&current).map(hashed).collect();
-        found.opted_out_at = at.0;
+        found.opted_out_at = at;
     }
     let mut person = Person::new(workspace);
     customer.owned().for_each(|one| person.add_identifier(one));

@@ -32,7 +32,7 @@ pub fn check_address(to: &str) -> Result<String, String> {
 /// Sends an email. Use the same `id` for every attempt, so that the recipient can recognise a duplicate.
 ///
 /// # Errors
-/// There is no relay, or it did not accept the message.
+/// The recipient has left, there is no relay, or the relay did not accept the message.
 pub async fn email(
     api: &ApiContext,
     workspace: &str,
@@ -40,6 +40,7 @@ pub async fn email(
     to: &str,
     message: &Message,
 ) -> Result<(), String> {
+    api.catalog.state().check_staff(workspace, to)?;
     let relay = api.actions.relay_for(workspace);
     let relay = relay.ok_or("the server has no email relay; set `email.relay`")?;
     let email = v1::Email {

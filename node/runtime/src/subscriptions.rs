@@ -12,6 +12,8 @@ pub enum Subject {
     Report(String),
     /// The workspace's alerts.
     Alerts,
+    /// The scheduled report of this dashboard goes to these external addresses, any of which may be the person's own.
+    ExternalReport(String, Vec<String>),
 }
 
 /// One place where an address is a recipient.
@@ -20,8 +22,8 @@ pub struct Subscription {
     pub workspace: String,
     /// What they contain.
     pub subject: Subject,
-    /// The change that takes the address off the list.
-    pub cancel: Change,
+    /// The change that takes the address off the list, unless that is left to an administrator.
+    pub cancel: Option<Change>,
 }
 
 /// Finds an address among one feature's recipients.

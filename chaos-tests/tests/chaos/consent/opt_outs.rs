@@ -2,6 +2,7 @@
 
 mod outlets;
 mod phones;
+mod returning;
 
 use crate::consent::vendors::{self, Covers, VendorOptOut, Vendors};
 use crate::support::mailing::OFFER;
@@ -12,7 +13,7 @@ use outlets::{EMAIL_RECEIPT, EMAILS, Outlets, Person, TEXT_RECEIPT, TEXTS, chann
 use serde_json::json;
 use sojourn_chaos_tests::http;
 use sojourn_chaos_tests::wait::until;
-use sojourn_client::{Command, EraseOptions, Identifier, Signal};
+use sojourn_client::{Command, EraseOptions, Identifier, Read, Signal};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -43,6 +44,7 @@ enum Later {
     Unlink,
     Reimport,
     Erasure,
+    Retention,
 }
 
 impl Way {
@@ -63,22 +65,17 @@ impl Way {
             | Way::Attribute
             | Way::SignalFile
             | Way::HistoryFile
+            | Way::EmailFile
             | Way::Unsubscribe => [&EMAILS[..], &TEXTS].concat(),
-            Way::EmailFile => EMAILS.into(),
             Way::PhoneFile => TEXTS.into(),
             Way::Bounce => all_email,
             Way::BlockPhone => [&TEXTS[..], &[TEXT_RECEIPT]].concat(),
             Way::Vendor(row) => match row.covers {
-                Covers::Email => EMAILS.into(),
+                Covers::Email => [&EMAILS[..], &TEXTS].concat(),
                 Covers::AllEmail => all_email,
                 Covers::Phone => TEXTS.into(),
             },
         }
-    }
-
-    /// A vendor's email opt-out can also unsubscribe the customer, which the presets' own tests check.
-    fn may_close(&self, channel: &str) -> bool {
-        matches!(self, Way::Vendor(row) if row.covers == Covers::Email) && TEXTS.contains(&channel)
     }
 
     async fn opt_out(&self, outlets: &Outlets, vendors: &Vendors, person: Person) -> Result<()> {
@@ -149,8 +146,8 @@ impl Later {
     async fn happen(self, outlets: &Outlets, person: Person) -> Result<()> {
         let (client, command) = (&outlets.shop.client, Command::new("test", "a ticket"));
         match self {
-            // All rows are imported again from one file.
-            Later::Nothing | Later::Reimport => {}
+            // An import and a retention period cover all of their cells at once.
+            Later::Nothing | Later::Reimport | Later::Retention => {}
             Later::Merge => {
                 // The other record's consent is newer, but was not given for these addresses.
                 let other = Identifier::new("id", format!("other-{}", person.name()));
@@ -185,13 +182,24 @@ async fn for_each<'a, T>(
 /// Contacts everybody, and describes each cell whose messages are not the expected ones.
 async fn wrong_cells(outlets: &Outlets, cells: &[Cell<'_>], when: &str) -> Result<Vec<String>> {
     let found = for_each(cells, async |(person, way, later)| {
+        if matches!(later, Later::Erasure | Later::Retention) {
+            let record = outlets
+                .shop
+                .client
+                .customer(&person.id(), Read::default())
+                .await;
+            ensure!(record.is_err_and(|e| e.is_not_found()), "not erased");
+            // A manual block is about a number, and is no opt-out.
+            let is_wanted = !way.closes().contains(&"push") || matches!(way, Way::BlockPhone);
+            ensure!(
+                outlets.push(person).await? == is_wanted,
+                "push by ID, {when}"
+            );
+        }
         let arrived = outlets.contact(person, when).await?;
         let open: BTreeSet<_> = channels().filter(|c| !way.closes().contains(c)).collect();
         let unwanted = &arrived - &open;
-        let missing: Vec<_> = open
-            .difference(&arrived)
-            .filter(|c| !way.may_close(c))
-            .collect();
+        let missing = &open - &arrived;
         let is_wrong = !unwanted.is_empty() || !missing.is_empty();
         Ok(is_wrong.then(|| {
             format!(
@@ -275,6 +283,11 @@ async fn no_opt_out_is_lost_on_any_channel_after_any_later_event() -> Result<()>
     .await?;
     outlets.restore(&backups).await?;
     wrong.extend(wrong_cells(&outlets, &cells, "restored").await?);
+
+    outlets.expire_everybody().await?;
+    let untouched = cells.iter().filter(|cell| cell.2 == Later::Nothing);
+    let expired = Vec::from_iter(untouched.map(|cell| (cell.0, cell.1, Later::Retention)));
+    wrong.extend(wrong_cells(&outlets, &expired, "expired").await?);
     ensure!(wrong.is_empty(), "{}", wrong.join("\n"));
     Ok(())
 }

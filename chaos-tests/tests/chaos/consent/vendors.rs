@@ -17,7 +17,7 @@ const SECRET: &str = "shared-with-the-vendor";
 /// The messages that an opt-out must stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Covers {
-    /// Email to the address, unless it is `required`.
+    /// Messages to the address and to its customer, unless they are `required`.
     Email,
     /// All email to the address, as after a bounce or complaint.
     AllEmail,

@@ -205,6 +205,12 @@ fn list(offboarding: &Offboarding, dry_run: bool, output: &mut Output) {
         ("invitation", &offboarding.invitations, ended),
         ("token", &offboarding.tokens, tokens),
         ("task", &offboarding.tasks, "still assigned"),
+        ("journey", &offboarding.journeys, "still names them"),
+        (
+            "external report",
+            &offboarding.external_reports,
+            "still sent",
+        ),
     ] {
         for item in items {
             let name = match item.title.as_str() {
@@ -230,6 +236,13 @@ fn list(offboarding: &Offboarding, dry_run: bool, output: &mut Output) {
              `sojourn token revoke ID`"
         });
     }
+    if !offboarding.journeys.is_empty() {
+        output.talk("name someone else in these journeys, because emails and new tasks for this person fail with an incident");
+    }
+    if !offboarding.external_reports.is_empty() {
+        output
+            .talk("if an external address is theirs, remove it with `sojourn dashboard schedule`");
+    }
     if !offboarding.tasks.is_empty() {
         output.talk("reassign their tasks with `sojourn task claim ID --to WHO`");
     }
@@ -249,6 +262,8 @@ fn offboarding_json(offboarding: &Offboarding, unconfirmed_nodes: &[u64]) -> Val
         "tokens": all(&offboarding.tokens, |i| json!({ "workspace": i.workspace, "id": i.id, "account": i.title })),
         "tokens_revoked": offboarding.tokens_revoked,
         "tasks": all(&offboarding.tasks, |i| json!({ "workspace": i.workspace, "id": i.id, "title": i.title })),
+        "journeys": all(&offboarding.journeys, |i| json!({ "workspace": i.workspace, "journey": i.id })),
+        "external_reports": all(&offboarding.external_reports, |i| json!({ "workspace": i.workspace, "dashboard": i.id, "to": i.title })),
         "tasks_incomplete": offboarding.tasks_incomplete,
         "unconfirmed_nodes": unconfirmed_nodes,
     })

@@ -28,12 +28,25 @@ function names(items: OffboardingItem[], name: (item: OffboardingItem) => string
 }
 
 function Consequences({ offboarding }: { offboarding: Offboarding }) {
-  const { reports, alerts, invitations, tasks, tasksIncomplete } = offboarding;
+  const { reports, alerts, invitations, tasks, tasksIncomplete, journeys, externalReports } = offboarding;
   return (
     <>
       {reports.length > 0 && <p>They stop getting the scheduled reports of {names(reports, ({ id }) => id)}.</p>}
       {alerts.length > 0 && <p>They stop getting the alerts of {names(alerts, ({ workspace }) => workspace)}.</p>}
       {invitations.length > 0 && <p>Their invitations to {names(invitations, ({ id }) => id)} are withdrawn.</p>}
+      {journeys.length > 0 && (
+        <Notice tone="warn">
+          Their address is in {many(journeys.length, "journey")}: {names(journeys, ({ id }) => id)}. Emails and new
+          tasks for them fail until you name someone else.
+        </Notice>
+      )}
+      {externalReports.length > 0 && (
+        <Notice tone="warn">
+          Reports still go to external addresses:{" "}
+          {names(externalReports, ({ id, title }) => (title ? `${id} (${title})` : id))}. Check that none of them is
+          theirs.
+        </Notice>
+      )}
       {tasks.length > 0 && (
         <Notice tone="warn">
           They still have {tasksIncomplete && "at least "}

@@ -26,7 +26,7 @@ export function ReasonField({
       value={value}
       hint={
         value === SuppressionReason.UNSUBSCRIBED
-          ? "Required messages, such as receipts, are still sent."
+          ? "An email address opts its customer out of every channel. Required messages, such as receipts, are still sent."
           : "Blocks every message, including required ones."
       }
       onChange={({ target }) => set(Number(target.value))}

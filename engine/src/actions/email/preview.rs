@@ -6,7 +6,6 @@ use super::compose::{self, Content, EmailAction, Header, mailbox};
 use super::inbox;
 use super::links::PREVIEW_PATH;
 use super::template::{Library, Recipient, Source, distinct, outdated};
-use sojourn_journey::contact::consent;
 use sojourn_journey::contact::message::has_unsubscribe_link;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::event::{Action, Event, EventKind};
@@ -70,9 +69,6 @@ pub fn render(
     let mut warnings = distinct(content.warnings().into_iter().chain(source.warnings()));
     warnings.extend(saved.and_then(|saved| outdated(saved)).map(str::to_owned));
     warnings.extend(delivery_warning(relay, &content));
-    if consent::unsubscribed_at(customer).is_some() {
-        warnings.push(UNSUBSCRIBED.to_owned());
-    }
     let public_url = relay.and_then(Relay::public_url);
     let header = Header {
         from: relay.map(|relay| relay.from().clone()),

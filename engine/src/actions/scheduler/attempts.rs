@@ -138,24 +138,18 @@ impl Scheduler {
         );
     }
 
-    /// Settles a message that must not be sent any more, without waiting for its turn.
+    /// Settles an action that must not run any more, without waiting for its turn.
     pub(super) fn withdraw(
         &mut self,
         ours: &(CustomerKey, ExecutionKey),
         owed: &Owed,
-        reason: String,
+        result: AttemptResult,
     ) {
         let action = (ours.0.clone(), ours.1.clone(), owed.number);
         self.hurried.remove(&action);
         self.attempting.insert(action);
         let attempt = owed.attempts.saturating_add(1);
-        self.record(
-            ours.clone(),
-            None,
-            owed.number,
-            attempt,
-            AttemptResult::Skipped { reason },
-        );
+        self.record(ours.clone(), None, owed.number, attempt, result);
     }
 
     /// Sends the result of an attempt to its execution. With the execution's `id`, the result follows it across a merge.

@@ -13,7 +13,7 @@ pub(super) struct Blocked {
     /// When each workspace's customers were last woken.
     woken: BTreeMap<Arc<str>, Time>,
     /// When this leadership began.
-    started: Time,
+    pub(super) started: Time,
 }
 
 impl Blocked {

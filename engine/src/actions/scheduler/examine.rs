@@ -7,6 +7,7 @@ use crate::request::{CustomerKey, ExecutionKey, Input};
 use crate::shard::customer::CustomerState;
 use crate::shard::state::Look;
 use sojourn_journey::contact::{message::Standing, screen};
+use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::owed;
 use sojourn_journey::plan::{Catalog, JourneyState};
@@ -99,6 +100,10 @@ impl Scheduler {
                 continue;
             }
             let item = || WorkItem::new(ours.0.clone(), execution, owed);
+            if let Some(error) = self.task_refusal(customer, owed, item) {
+                self.withdraw(&ours, owed, AttemptResult::Failed { error });
+                continue;
+            }
             let is_captured =
                 owed.action.kind.is_outgoing() && view.is_sandbox(&customer.workspace);
             let is_work = owed.action.kind.is_work() && !is_captured;
@@ -166,7 +171,9 @@ impl Scheduler {
                     ends.filter(|end| *end > now).for_each(&mut later);
                 }
                 (Standing::Paused(_), _) => later(now.plus(WHILE_PAUSED)),
-                (Standing::Withdrawn(reason), _) => self.withdraw(&ours, owed, reason),
+                (Standing::Withdrawn(reason), _) => {
+                    self.withdraw(&ours, owed, AttemptResult::Skipped { reason })
+                }
             }
         }
         if self.busy.contains(&ours) {

@@ -3,7 +3,11 @@
 use super::{Scheduler, Sent};
 use crate::actions::attempt::retry_after;
 use crate::actions::backoff::Backoff;
+use crate::actions::work_board::WorkItem;
 use crate::request::Input;
+use crate::shard::customer::CustomerState;
+use sojourn_journey::action_kind::Destination;
+use sojourn_journey::execution::Owed;
 use sojourn_journey::time::Time;
 use sojourn_proto::v1;
 use std::time::Duration;
@@ -12,6 +16,22 @@ use std::time::Duration;
 const AT_ONCE: u32 = 3;
 
 impl Scheduler {
+    /// Why a new task cannot go to its assignee. Open and retried tasks stay open, so that they can be reassigned.
+    pub(super) fn task_refusal(
+        &self,
+        customer: &CustomerState,
+        owed: &Owed,
+        item: impl Fn() -> WorkItem,
+    ) -> Option<String> {
+        // A new owner of the shard starts with an empty board.
+        let is_new = owed.action.kind.goes_to(Destination::Person)
+            && owed.attempts == 0
+            && customer.last_at >= self.blocked.started
+            && !self.board.contains(&item());
+        let to = is_new.then(|| owed.claimed.as_ref().unwrap_or(&owed.action.to))?;
+        self.runner.staff_refusal(&customer.workspace, to)
+    }
+
     /// Calls that were not answered in time are owed again, to the next worker that takes them.
     pub(super) fn take_back(&mut self, now: Time) {
         for item in self.board.expired(now) {

@@ -15,6 +15,8 @@ pub(super) enum Term<'a> {
     Request(&'a str),
     Record(&'a str),
     Address(&'a str),
+    /// A record that a retention batch is about to erase.
+    Candidate(&'a str),
     /// Backups made at this time or later leave the erasure unchanged.
     BackedUpFrom(i64),
 }
@@ -27,6 +29,7 @@ impl Term<'_> {
             Term::Request(id) => (1, hash(id)),
             Term::Record(id) => (2, hash(id)),
             Term::Address(hashed) => (3, hash(hashed)),
+            Term::Candidate(id) => (4, hash(id)),
             Term::BackedUpFrom(time) => (u8::MAX, time.max(0).cast_unsigned()),
         };
         [&[kind][..], &number.to_be_bytes(), id].concat()
@@ -49,6 +52,8 @@ fn keys(erasure: &Erasure) -> impl Iterator<Item = Vec<u8>> {
     let records = erasure.records.iter().map(|id| Term::Record(id));
     let addresses = erasure.addresses.iter().map(|hashed| Term::Address(hashed));
     let terms = terms.into_iter().chain(records).chain(addresses);
+    let candidates = erasure.candidates.iter().flat_map(|one| &one.records);
+    let terms = terms.chain(candidates.map(|id| Term::Candidate(id)));
     terms.map(|term| term.key(erasure.id.as_bytes()))
 }
 

@@ -49,7 +49,7 @@ pub(crate) async fn disable(
     });
     let disabled = disabled.await?;
     let (person, mut offboarding) = disabled.result;
-    removal::add_tasks(service, call, &person.email, administers, &mut offboarding).await;
+    removal::add_remaining(service, call, &person.email, administers, &mut offboarding).await;
     Ok(v1::DisablePersonResponse {
         person: Some(person),
         offboarding: Some(offboarding),

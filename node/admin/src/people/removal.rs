@@ -6,6 +6,7 @@ use super::record::Record;
 use super::{PeopleService, commit, fields, joining, refused};
 use futures::StreamExt as _;
 use sojourn_engine::access::{AccessState, EVERYWHERE, Permission};
+use sojourn_engine::catalog::staff;
 use sojourn_node_journeys::tasks::TasksService;
 use sojourn_node_runtime::access::{self, Caller};
 use sojourn_node_runtime::forward::context::CallContext;
@@ -13,6 +14,7 @@ use sojourn_node_runtime::subscriptions::{Subject, Subscription};
 use sojourn_node_runtime::{errors, workspaces};
 use sojourn_proto::stored::AccessChange;
 use sojourn_proto::v1::{self, Offboarding, OffboardingItem};
+use std::collections::BTreeSet;
 use tonic::Status;
 
 /// The most tasks that are listed for one workspace.
@@ -94,6 +96,10 @@ impl Removal {
         caller: &Caller,
         revoke_tokens: bool,
     ) -> Result<v1::RemovePersonResponse, Status> {
+        let after = &self.record.principal;
+        if let Some(before) = state.principal(after.id) {
+            change.departures = staff::departures(before, Some(after));
+        }
         if self.deletes_account {
             change.delete_principals.push(self.record.principal.id);
         } else {
@@ -120,7 +126,7 @@ impl Removal {
     }
 }
 
-/// Checks a removal, and returns it with its response, which lacks the tasks.
+/// Checks a removal, and returns it with its response, which lacks what remains.
 fn check(
     service: &PeopleService,
     caller: &Caller,
@@ -137,6 +143,7 @@ fn check(
             let (list, id) = match found.subject {
                 Subject::Report(dashboard) => (&mut offboarding.reports, dashboard),
                 Subject::Alerts => (&mut offboarding.alerts, String::new()),
+                Subject::ExternalReport(..) => continue,
             };
             list.push(OffboardingItem {
                 workspace: found.workspace,
@@ -162,17 +169,69 @@ async fn unsubscribe(
             let ends =
                 |one: &Subscription| removal.leaves(&state.access, &call.caller, &one.workspace);
             let all = service.subscriptions.of(state, removal.record.email());
-            let next = all.into_iter().find(ends);
+            let next = all.into_iter().filter(ends).find_map(|one| one.cancel);
             found = next.is_some();
-            Ok(next.map(|subscription| subscription.cancel))
+            Ok(next)
         });
         changed.await.map_err(errors::not_changed)?;
     }
     Ok(())
 }
 
-/// Adds the open tasks that are assigned to an address, in the workspaces that pass a test.
-pub(super) async fn add_tasks(
+/// Whether a text contains a lower-case address, and not only a longer one.
+fn mentions(text: &str, email: &str) -> bool {
+    let mut words = text.split(|c: char| c.is_whitespace() || "\"<>,;:(){}[]|?".contains(c));
+    words.any(|word| word.trim_matches(['\'', '.']).to_lowercase() == email)
+}
+
+/// Adds the journeys that name an address and the reports that go to external ones, in these workspaces.
+fn add_definitions(
+    service: &PeopleService,
+    caller: &Caller,
+    email: &str,
+    names: &BTreeSet<String>,
+    offboarding: &mut Offboarding,
+) {
+    let (catalog, view) = (service.api.catalog.state(), service.api.catalog.newest());
+    for name in names {
+        for journey in view
+            .workspace(name)
+            .into_iter()
+            .flat_map(|space| space.journeys.values())
+        {
+            if !journey.deleted
+                && journey
+                    .open_versions()
+                    .any(|version| mentions(&version.text, email))
+            {
+                offboarding.journeys.push(OffboardingItem {
+                    workspace: name.clone(),
+                    id: journey.name.clone(),
+                    title: String::new(),
+                });
+            }
+        }
+    }
+    for found in service.subscriptions.of(&catalog, email) {
+        if let Subject::ExternalReport(id, guests) = found.subject
+            && names.contains(&found.workspace)
+        {
+            let held = caller.permissions(&catalog.access, &found.workspace);
+            offboarding.external_reports.push(OffboardingItem {
+                workspace: found.workspace,
+                id,
+                title: if held.contains(Permission::ReportsRead) {
+                    guests.join(", ")
+                } else {
+                    String::new()
+                },
+            });
+        }
+    }
+}
+
+/// Adds the journeys, reports and open tasks that an administrator should review, in the workspaces that pass a test.
+pub(super) async fn add_remaining(
     service: &PeopleService,
     call: &CallContext,
     email: &str,
@@ -182,6 +241,7 @@ pub(super) async fn add_tasks(
     let catalog = service.api.catalog.state();
     let mut names = workspaces::names(service, &catalog);
     names.retain(|name| is_wanted(name));
+    add_definitions(service, &call.caller, email, &names, offboarding);
     // A forwarded call would read only this node's shards.
     let own_call = CallContext::internal().lasting(call.left() / 2);
     let (api, email) = (service.api.clone(), email.to_owned());
@@ -222,7 +282,7 @@ pub(crate) async fn preview(
     let (removal, mut response) = check(service, &call.caller, &request)?;
     let leaves = |workspace: &str| removal.leaves(&state, &call.caller, workspace);
     let offboarding = response.offboarding.get_or_insert_default();
-    add_tasks(service, &call, removal.record.email(), leaves, offboarding).await;
+    add_remaining(service, &call, removal.record.email(), leaves, offboarding).await;
     Ok(response)
 }
 
@@ -247,6 +307,6 @@ pub(crate) async fn remove(
     let offboarding = response.offboarding.get_or_insert_default();
     (offboarding.reports, offboarding.alerts) = (ended.reports, ended.alerts);
     let leaves = |workspace: &str| removal.leaves(&before, &call.caller, workspace);
-    add_tasks(service, call, removal.record.email(), leaves, offboarding).await;
+    add_remaining(service, call, removal.record.email(), leaves, offboarding).await;
     Ok(response)
 }

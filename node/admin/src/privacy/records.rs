@@ -4,6 +4,7 @@ use super::peer;
 use crate::privacy::service::PrivacyService;
 use futures::future::try_join_all;
 use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::consent::is_lasting;
 use sojourn_engine::catalog::erasures::readable_entries;
 use sojourn_engine::catalog::topics::{JOINED, choice_key};
 use sojourn_engine::erasure::RecordId;
@@ -134,6 +135,12 @@ pub(super) fn absorb(erasure: &mut Erasure, found: &Found, state: &CatalogState)
         if customer.opted_out_at == 0 && customer.opted_out.is_empty() {
             continue;
         }
+        if let Some(id) = RecordId::parse(id)
+            && let Some(entry) =
+                state.new_lasting_opt_out(&erasure.workspace, id, customer.opted_out_at)
+        {
+            keep_latest(&mut erasure.suppressions, entry);
+        }
         for address in record.opted_out.iter().chain(&record.addresses) {
             let entry = Suppression {
                 address: address.clone(),
@@ -171,6 +178,10 @@ pub(super) fn hide_addresses(erasure: &mut Erasure, state: &CatalogState) -> Era
     }) {
         if choice.reason == JOINED {
             lift.push(choice);
+            continue;
+        }
+        if is_lasting(&choice) {
+            hashed.push(choice);
             continue;
         }
         hashed.extend(addresses.iter().map(|address| Suppression {

@@ -3,7 +3,7 @@
 //! If the owner fails between sending and recording, its successor sends the notification again with the same ID.
 
 use super::text::{describe, kind_name};
-use super::{ACTOR, SECOND, TICK, is_deleted, recipients};
+use super::{ACTOR, SECOND, TICK, is_deleted};
 use crate::limits;
 use crate::notify::{self, Message};
 use serde_json::{Map, Value, json};
@@ -25,7 +25,6 @@ use tokio::time::Instant;
 const AT_ONCE: usize = 32;
 /// How long a pause keeps the notifications of a resolved alert, which cannot be deleted while they are pending.
 const KEPT_WHILE_PAUSED: i64 = 24 * 3_600 * SECOND;
-const BLOCKED: &str = "the recipient's account is disabled or has no access";
 /// Stands for the notification's text in an operation's inputs.
 pub(crate) const TEXT: &str = "{{ text }}";
 
@@ -106,9 +105,7 @@ impl Content {
         id: &str,
         to: &AlertRecipient,
     ) -> Result<(), String> {
-        if api.catalog.access().is_blocked(recipients::address(to)) {
-            Err(BLOCKED.to_owned())
-        } else if to.endpoint.is_empty() {
+        if to.endpoint.is_empty() {
             notify::email(api, workspace, id, &to.email, &self.message).await
         } else {
             let sent = notify::endpoint(api, workspace, &to.endpoint, &self.notice(id, to)).await;
@@ -213,14 +210,15 @@ async fn attempt(api: &ApiContext, due: &Due) -> AlertNotification {
     let to = notification.recipient.clone().unwrap_or_default();
     let record = api.catalog.state().alerts.of(workspace);
     let is_recipient = record.settings.iter().any(|s| s.recipients.contains(&to));
+    let allowed = api.catalog.state().check_staff(workspace, &to.email);
     // Retries go on for about a day.
     let backoff = Backoff::new(36, 1_000, 3_600_000);
     let mut pause = Duration::ZERO;
     let (state, error) = if !is_recipient {
         let why = "the recipient has been removed";
         (NotificationState::Skipped, why.to_owned())
-    } else if api.catalog.access().is_blocked(recipients::address(&to)) {
-        (NotificationState::Skipped, BLOCKED.to_owned())
+    } else if let Err(why) = allowed {
+        (NotificationState::Skipped, why)
     } else if due.is_expired {
         let why = "sending was still paused a day after the alert resolved";
         (NotificationState::Skipped, why.to_owned())

@@ -7,7 +7,7 @@ use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::v1::AlertRecipient;
 
 /// A recipient's email address, without the name that may come before it. Empty for an endpoint.
-pub(super) fn address(recipient: &AlertRecipient) -> &str {
+fn address(recipient: &AlertRecipient) -> &str {
     let email = recipient.email.as_str();
     let bracketed = email
         .strip_suffix('>')
@@ -29,12 +29,12 @@ pub(super) fn subscriptions(state: &CatalogState, email: &str) -> Vec<Subscripti
         Some(Subscription {
             workspace: record.workspace.clone(),
             subject: Subject::Alerts,
-            cancel: Change::Alerts(AlertsChange {
+            cancel: Some(Change::Alerts(AlertsChange {
                 workspace: record.workspace.clone(),
                 expected: record.revision,
                 settings: Some(settings),
                 ..Default::default()
-            }),
+            })),
         })
     });
     found.collect()

@@ -149,7 +149,8 @@ impl Job {
             let access = self.api.catalog.access();
             let is_guest = schedule.guests.iter().any(|guest| guest == to);
             let is_reader = recipients::is_reader(&access, &self.workspace, to);
-            let is_allowed = is_reader || (is_guest && !access.is_blocked(to));
+            let checked = self.api.catalog.state().check_staff(&self.workspace, to);
+            let is_allowed = checked.is_ok() && (is_reader || is_guest);
             // A guest who has joined gets reports only for as long as they have access.
             schedule.guests.retain(|guest| !is_reader || guest != to);
             let (progress, error) = match message {

@@ -85,7 +85,7 @@ pub(super) fn is_reader(access: &AccessState, workspace: &str, address: &str) ->
     })
 }
 
-/// The schedules that send to an address. Cancelling the last recipient deletes a schedule.
+/// The schedules that send to an address, or to other guests. Cancelling the last recipient deletes a schedule.
 pub(super) fn subscriptions(state: &CatalogState, address: &str) -> Vec<Subscription> {
     let found = state.dashboard_schedules.all().filter_map(|stored| {
         let schedule = Schedule::read(stored).filter(|schedule| schedule.sends_to(address))?;
@@ -96,10 +96,21 @@ pub(super) fn subscriptions(state: &CatalogState, address: &str) -> Vec<Subscrip
         Some(Subscription {
             workspace: stored.workspace.clone(),
             subject: Subject::Report(stored.journey.clone()),
-            cancel: Change::DashboardSchedule(change),
+            cancel: Some(Change::DashboardSchedule(change)),
         })
     });
-    found.collect()
+    let external = state.dashboard_schedules.all().filter_map(|stored| {
+        let mut guests = Schedule::read(stored)?.guests;
+        guests.retain(|guest| {
+            !is_same(guest, address) && !is_reader(&state.access, &stored.workspace, guest)
+        });
+        (!guests.is_empty()).then(|| Subscription {
+            workspace: stored.workspace.clone(),
+            subject: Subject::ExternalReport(stored.journey.clone(), guests),
+            cancel: None,
+        })
+    });
+    found.chain(external).collect()
 }
 
 fn is_same(one: &str, other: &str) -> bool {

@@ -4,8 +4,7 @@ use crate::executions::unreadable;
 use sha2::{Digest, Sha256};
 use sojourn_engine::catalog::WorkspaceView;
 use sojourn_engine::catalog::address::normalize;
-use sojourn_engine::catalog::consent::is_in_force;
-use sojourn_engine::catalog::topics::Subscriber;
+use sojourn_engine::catalog::consent::{Inquiry, Objection, addresses_of};
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::signal_from;
 use sojourn_engine::history::id_hash;
@@ -16,7 +15,8 @@ use sojourn_engine::shard::read;
 use sojourn_journey::action_kind::Destination;
 use sojourn_journey::activity::Occurrences;
 use sojourn_journey::compiled::{Action, Compiled};
-use sojourn_journey::contact::{consent, message};
+use sojourn_journey::contact::screen::Audience;
+use sojourn_journey::contact::{EMAIL, message};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::Moment;
 use sojourn_journey::enter::{self, Start};
@@ -27,8 +27,8 @@ use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
+use sojourn_proto::v1;
 use sojourn_proto::v1::EnrolmentStatus::{AlreadyEnrolled, Enrolled, Rejected};
-use sojourn_proto::v1::{self, SuppressionReason};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use tonic::{Code, Status};
@@ -279,43 +279,32 @@ impl Campaign {
         action: &Action,
         customer: &Customer,
     ) -> Option<&'static str> {
-        let required = action.options.required;
-        if !required && consent::unsubscribed_at(customer).is_some() {
-            return Some("unsubscribed");
-        }
         let policy = api
             .actions
             .contacts
             .policy(&api.actions, &self.workspace)
             .unwrap_or_default();
-        if let Some(topic) = policy.topic_of(&action.options) {
-            let choices = api.catalog.state().topic_choices(
-                &self.workspace,
-                &policy,
-                &Subscriber::of(customer),
-            );
-            if choices
-                .iter()
-                .any(|choice| choice.topic == topic && !choice.subscribed)
-            {
-                return Some("not subscribed to the topic");
-            }
-        }
         let is_email = action.kind.goes_to(Destination::Relay);
         let to = action.to.as_ref().map(|to| to.source.replace(' ', ""));
-        if is_email && to.is_some_and(|to| !to.contains("{{customer.email}}")) {
-            return None;
+        let needs_address = is_email && to.is_none_or(|to| to.contains("{{customer.email}}"));
+        let address = customer.address(EMAIL).filter(|_| needs_address);
+        let address = address.and_then(|text| normalize(&text).ok());
+        let mut inquiry = Inquiry::new(customer, address, policy.topic_of(&action.options));
+        if !is_email {
+            inquiry.recipients = addresses_of(customer, "phone");
         }
-        let addresses = consent::addresses(customer, if is_email { "email" } else { "phone" });
-        let Some(address) = addresses.first().and_then(|text| normalize(text).ok()) else {
-            return is_email.then_some("no email address");
-        };
-        let state = api.catalog.state();
-        let entries = state.blocks_of(&self.workspace, &address);
-        let is_listed = entries.iter().any(|entry| {
-            entry.reason() != SuppressionReason::Unsubscribed
-                || (!required && is_in_force(entry, customer))
-        });
-        is_listed.then_some("on the suppression list")
+        if action.options.required {
+            inquiry.audience = Audience::Required;
+        }
+        match api
+            .catalog
+            .state()
+            .objection(&self.workspace, &policy, &inquiry)
+        {
+            Some(Objection::Unsubscribed) => Some("unsubscribed"),
+            Some(Objection::Listed(_)) => Some("on the suppression list"),
+            Some(Objection::Topic(_)) => Some("not subscribed to the topic"),
+            None => (needs_address && inquiry.recipients.is_empty()).then_some("no email address"),
+        }
     }
 }

@@ -8,8 +8,7 @@ use sojourn_engine::batch::members;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::broadcasts::schedule;
-use sojourn_engine::catalog::consent::is_in_force;
-use sojourn_engine::catalog::topics::Subscriber;
+use sojourn_engine::catalog::consent::{Inquiry, Objection};
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
 use sojourn_journey::broadcast::{Exclusion, journey_name};
@@ -243,28 +242,21 @@ fn listed_reason(
 ) -> Option<Reason> {
     let space = &broadcast.workspace;
     let address = customer.address(EMAIL).and_then(|to| normalize(&to).ok());
-    let entries = address
-        .map(|to| state.blocks_of(space, &to))
-        .unwrap_or_default();
-    if entries
-        .iter()
-        .any(|entry| entry.reason() != SuppressionReason::Unsubscribed)
-    {
-        return Some(("suppressed", "on the suppression list"));
-    }
-    if entries.iter().any(|entry| is_in_force(entry, customer)) {
-        return Some((
+    let topic = broadcast
+        .content
+        .as_ref()
+        .map(|content| content.topic.as_str());
+    let inquiry = Inquiry::new(customer, address, topic.filter(|topic| !topic.is_empty()));
+    Some(match state.objection(space, policy, &inquiry)? {
+        Objection::Listed(entry) if entry.reason() != SuppressionReason::Unsubscribed => {
+            ("suppressed", "on the suppression list")
+        }
+        Objection::Listed(_) | Objection::Unsubscribed => (
             Exclusion::Unsubscribed.code(),
             Exclusion::Unsubscribed.reason(),
-        ));
-    }
-    let topic = broadcast.content.as_ref().map(|content| &content.topic);
-    let topic = topic.filter(|topic| !topic.is_empty())?;
-    let choices = state.topic_choices(space, policy, &Subscriber::of(customer));
-    let has_left = choices
-        .iter()
-        .any(|choice| choice.topic == *topic && !choice.subscribed);
-    has_left.then_some(("topic", "not subscribed to the topic"))
+        ),
+        Objection::Topic(_) => ("topic", "not subscribed to the topic"),
+    })
 }
 
 /// Counts a broadcast's pending emails on one shard. Emails with its template that are being sent count too.

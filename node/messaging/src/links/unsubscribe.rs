@@ -6,11 +6,12 @@
 
 use super::visit::{Recipient, Visit};
 use crate::suppressions::READER;
-use crate::suppressions::authority::entries_of;
 use crate::suppressions::consent::opt_out_with_note;
+use crate::suppressions::listing;
 use crate::suppressions::topics::resolve;
 use sojourn_engine::catalog::address::normalize;
-use sojourn_engine::catalog::consent::{addresses_of, is_in_force};
+use sojourn_engine::catalog::consent::{Inquiry, addresses_of, is_in_force};
+use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_journey::contact::EMAIL;
@@ -42,29 +43,28 @@ impl Visit {
     /// Reads the consent of the reader, whose record is `customer`.
     pub async fn consent(&self, customer: Option<&Customer>) -> Result<Consent, Status> {
         let (call, space) = (CallContext::internal(), &self.link.workspace);
-        let is_recorded = customer.and_then(unsubscribed_at).is_some();
-        let mut consent = Consent {
-            is_unsubscribed: is_recorded,
-            ..Consent::default()
-        };
-        let mut addresses = customer.map(covered_addresses).unwrap_or_default();
-        addresses.extend(self.address.clone());
-        for address in &addresses {
-            let is_readers = Some(address) == self.address.as_ref();
-            for entry in entries_of(&self.api, &call, space, address).await? {
-                if entry.reason() != SuppressionReason::Unsubscribed {
-                    consent.is_locked |= is_readers;
-                } else if customer.is_none_or(|customer| is_in_force(&entry, customer)) {
-                    consent.is_unsubscribed |= is_readers;
-                    if is_readers && entry.actor == READER && entry.note == self.note(customer) {
-                        consent.undoable = Some(entry);
-                    } else {
-                        consent.is_locked = true;
-                    }
+        let mut who = customer.map(Subscriber::of).unwrap_or_default();
+        who.addresses = customer.map(covered_addresses).unwrap_or_default();
+        who.addresses.extend(self.address.clone());
+        let listing = listing::of(&self.api, &call, space, &who, false).await?;
+        let mut consent = Consent::default();
+        for entry in &listing.entries {
+            let is_readers = Some(&entry.address) == self.address.as_ref();
+            if entry.reason() != SuppressionReason::Unsubscribed {
+                consent.is_locked |= is_readers;
+            } else if customer.is_none_or(|customer| is_in_force(entry, customer)) {
+                consent.is_unsubscribed |= is_readers;
+                if is_readers && entry.actor == READER && entry.note == self.note(customer) {
+                    consent.undoable = Some(entry.clone());
+                } else {
+                    consent.is_locked = true;
                 }
             }
         }
-        consent.is_locked |= is_recorded && consent.undoable.is_none();
+        if customer.is_some_and(|one| Inquiry::new(one, None, None).objection(&listing).is_some()) {
+            consent.is_unsubscribed = true;
+            consent.is_locked |= consent.undoable.is_none();
+        }
         if consent.is_locked {
             consent.undoable = None;
         }

@@ -54,27 +54,15 @@ impl Authority for ClusterAuthority {
         })
     }
 
-    fn suppressions<'a>(
-        &'a self,
-        workspace: &'a str,
-        address: &'a str,
-    ) -> BoxFuture<'a, Result<Vec<Suppression>, String>> {
-        Box::pin(async move {
-            let (api, call) = self.call()?;
-            entries_of(&api, &call, workspace, address)
-                .await
-                .map_err(message)
-        })
-    }
-
-    fn topics<'a>(
+    fn listing<'a>(
         &'a self,
         workspace: &'a str,
         who: Subscriber,
-    ) -> BoxFuture<'a, Result<Vec<v1::TopicChoice>, String>> {
+        with_topics: bool,
+    ) -> BoxFuture<'a, Result<v1::ConsentListing, String>> {
         Box::pin(async move {
             let (api, call) = self.call()?;
-            super::topics::choices(&api, &call, workspace, &who)
+            super::listing::of(&api, &call, workspace, &who, with_topics)
                 .await
                 .map_err(message)
         })

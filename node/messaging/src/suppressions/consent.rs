@@ -1,7 +1,10 @@
 //! Opt-outs and consent, which are recorded both on the customer and, by address, in the suppression list.
 
 use super::authority::entries_of;
+use super::{listing, topics};
 use sojourn_engine::catalog::address::normalize;
+use sojourn_engine::catalog::consent::is_lasting;
+use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_engine::clock;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::erasure::late::met_erasure;
@@ -9,6 +12,7 @@ use sojourn_engine::request::{Input, Reply};
 use sojourn_journey::address::ADDRESSES;
 use sojourn_journey::contact::EMAIL;
 use sojourn_journey::contact::consent::{SUBSCRIBED_SIGNAL, UNSUBSCRIBED, UNSUBSCRIBED_SIGNAL};
+use sojourn_journey::signal::Identifier;
 use sojourn_node_journeys::customers::CustomersService;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
@@ -60,7 +64,8 @@ pub(super) async fn set(
     request: &v1::SetConsentRequest,
 ) -> Result<v1::SetConsentResponse, Status> {
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
-    let key = identifier_to(&identifier("customer", request.customer.clone())?);
+    let named = identifier("customer", request.customer.clone())?;
+    let key = identifier_to(&named);
     let signal = v1::Signal {
         id: format!("consent.{}", clock::wall().0),
         source: "sojourn".to_owned(),
@@ -86,6 +91,9 @@ pub(super) async fn set(
         Reply::Receipt(receipt) => receipt,
         other => return Err(errors::status_of(other)),
     };
+    if request.subscribed {
+        Box::pin(lift_lasting(api, space, &named, receipt.at)).await?;
+    }
     let mut response = v1::SetConsentResponse::default();
     // The record's own flag stops text messages, and a later `email.subscribed` could not lift a number's entry.
     let names: &[&str] = if request.subscribed {
@@ -112,6 +120,24 @@ pub(super) async fn set(
             .extend(entries_of(api, call, space, &address).await?);
     }
     Ok(response)
+}
+
+/// Removes the opt-outs that an erasure kept for a customer's identifiers, up to the time of their consent.
+async fn lift_lasting(
+    api: &ApiContext,
+    space: &str,
+    key: &Identifier,
+    until: i64,
+) -> Result<(), Status> {
+    let customer = topics::resolve(api, space, key).await?;
+    let (call, who) = (CallContext::internal(), Subscriber::of(&customer));
+    for entry in listing::of(api, &call, space, &who, false).await?.inherited {
+        if is_lasting(&entry) && entry.at <= until {
+            let lifted = api.actions.authority.lift(space, entry).await;
+            lifted.map_err(Status::unavailable)?;
+        }
+    }
+    Ok(())
 }
 
 async fn addresses(

@@ -5,11 +5,13 @@ use crate::limits;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::address::normalize;
 use sojourn_engine::catalog::change::ListRequest;
+use sojourn_engine::catalog::consent::is_lasting;
 use sojourn_engine::catalog::suppressions::{EntryKey, entry_key};
 use sojourn_engine::catalog::topics::is_choice;
 use sojourn_engine::clock;
 use sojourn_engine::erasure::{hashed_address, is_hashed};
 use sojourn_journey::contact::topic::check_name;
+use sojourn_node_runtime::access::Via;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::{actor, workspace};
@@ -25,14 +27,20 @@ const NOTE_BYTES: usize = 200;
 const PAGE: usize = 100;
 const PAGE_MAX: usize = 1_000;
 
+/// Whether a node is changing an erased customer's opt-out, which clients can neither see nor change.
+fn is_internal(call: &CallContext, entry: &Suppression) -> bool {
+    call.caller.via == Via::Node && is_lasting(entry)
+}
+
 fn validate(
     api: &ApiContext,
+    call: &CallContext,
     space: &str,
     given: &Suppression,
     actor: &str,
     now: i64,
 ) -> Result<Suppression, String> {
-    if given.reason() == SuppressionReason::Unspecified {
+    if given.reason() == SuppressionReason::Unspecified && !is_internal(call, given) {
         return Err("the reason is missing".to_owned());
     }
     if !given.topic.is_empty() {
@@ -85,7 +93,7 @@ pub(crate) async fn add(
     let mut response = v1::AddSuppressionsResponse::default();
     let mut valid = Vec::new();
     for (position, given) in (0..).zip(&request.suppressions) {
-        match validate(api, space, given, by, now) {
+        match validate(api, call, space, given, by, now) {
             Ok(entry) => valid.push((position, entry)),
             Err(error) => response
                 .rejected
@@ -159,7 +167,7 @@ pub(crate) async fn remove(
     let prepare = |state: &CatalogState| {
         let mut entries = matching(state, space, &address);
         entries.retain(|entry| {
-            has_reason(entry, request.reason)
+            (has_reason(entry, request.reason) || is_internal(call, entry))
                 && (entry.topic == request.topic
                     || (request.reason == 0 && request.topic.is_empty()))
                 && request.not_after.is_none_or(|time| entry.at <= time)

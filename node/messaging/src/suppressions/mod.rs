@@ -6,6 +6,7 @@ mod capacity;
 pub(super) mod consent;
 pub(super) mod entries;
 mod import;
+pub(super) mod listing;
 mod register;
 pub(super) mod topics;
 

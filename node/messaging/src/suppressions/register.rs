@@ -1,6 +1,6 @@
 //! Registers the RPCs for suppressions and consent.
 
-use super::{SuppressionsService, entries};
+use super::{SuppressionsService, entries, listing};
 use sojourn_node_runtime::registry::Registry;
 use sojourn_node_runtime::rpcs;
 
@@ -14,5 +14,6 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         SetConsent => SuppressionsService::set_consent, Receiver, ExecutionsAct;
         GetTopics => SuppressionsService::get_topics, Receiver, ExecutionsRead;
         SetTopics => SuppressionsService::set_topics, Receiver, ExecutionsAct;
+        GetListing => listing::get, CatalogOwner, NodesOnly;
     });
 }

@@ -9,6 +9,7 @@ use sojourn_engine::actions::email::template::{Library, Recipient, language_tag,
 use sojourn_engine::catalog::workspaces::with_defaults;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
+use sojourn_journey::contact::consent;
 use sojourn_journey::customer::{Attribute, Customer};
 use sojourn_journey::execution::Execution;
 use sojourn_journey::expr::Base;
@@ -132,6 +133,8 @@ pub(super) async fn send_test(
             "the server has no relay; set `email.relay`",
         ));
     };
+    let allowed = api.catalog.state().check_staff(space, &to);
+    allowed.map_err(|why| not_sent("refused", &why))?;
     let rendered = render(api, call, wanted).await?;
     let Some(email) = rendered.email.filter(|_| rendered.error.is_empty()) else {
         return Err(not_sent("not_rendered", &rendered.error));
@@ -178,6 +181,8 @@ impl Preview {
         execution: Option<&Execution>,
     ) -> v1::PreviewTemplateResponse {
         let now = clock::wall();
+        let stored = self.api.catalog.state().consent(&self.workspace, &customer);
+        let is_stopped = stored.unsubscribed_at.is_some() && !stored.phone_only;
         for (name, value) in &self.attributes {
             let attribute = Attribute {
                 value: value.clone(),
@@ -192,6 +197,11 @@ impl Preview {
         let relay = self.api.actions.relay_for(&self.workspace);
         let (text, vars) = (self.text.as_deref(), self.vars.clone());
         let mut rendered = preview::render(relay, &self.templates, &self.name, text, to, vars);
+        // Sample attributes must not let someone who cannot view customers look up an address in the list.
+        let is_unsubscribed = is_stopped || consent::unsubscribed_at(&customer).is_some();
+        if is_unsubscribed && rendered.email.is_some() {
+            rendered.warnings.push(preview::UNSUBSCRIBED.to_owned());
+        }
         if let Some(email) = rendered.email.as_ref().filter(|e| e.from.contains('@')) {
             let senders = self.api.actions.senders(&self.workspace);
             rendered.warnings.extend(senders.check(&email.from).err());

@@ -8,6 +8,7 @@ use sojourn_cluster::NodeId;
 use sojourn_engine::access::token::TokenKind;
 use sojourn_engine::access::{AccessState, expiry};
 use sojourn_engine::catalog::cluster::state_of;
+use sojourn_engine::catalog::staff;
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
@@ -42,6 +43,10 @@ pub async fn change(
         let check = |mut change: AccessChange| {
             if keeps_names && !change.delete_principals.is_empty() {
                 change.deleted_at = Some(clock::wall().0);
+            }
+            match Feature::FormerStaff.is_available_at(state.cluster.level) {
+                true => staff::add_departures(&state.access, &mut change),
+                false => change.departures.clear(),
             }
             crate::workspaces::check_people_quota(state, &change)?;
             complete(&state.access, change)

@@ -3,18 +3,21 @@
 use crate::support::mailing::{Shop, with_relay};
 use crate::support::mock_api::MockApi;
 use crate::support::{publish, send, until_execution};
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use parking_lot::Mutex;
 use serde_json::json;
 use sojourn_chaos_tests::process::{Addresses, Setup};
 use sojourn_chaos_tests::restore::restored;
-use sojourn_client::{Identifier, Signal};
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::{Identifier, Read, Signal};
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 use tokio::task::JoinHandle;
 
 pub const EMAILS: [&str; 2] = ["relay", "provider"];
-pub const TEXTS: [&str; 3] = ["operation", "webhook", "call"];
+/// A push message names no address, so the customer's phone number is looked up for it.
+pub const TEXTS: [&str; 4] = ["operation", "webhook", "call", "push"];
 pub const EMAIL_RECEIPT: &str = "email-receipt";
 pub const TEXT_RECEIPT: &str = "text-receipt";
 
@@ -37,7 +40,15 @@ stages:
           body: { to: "whatsapp:+{{ signal.data.digits }}", text: "<text-receipt {{ signal.data.tag }}>" }
       - webhook: { to: gateway, body: { mobile: "00{{ signal.data.digits }}", text: "<webhook {{ signal.data.tag }}>" } }
       - call: { to: sms, text: "<call {{ signal.data.tag }}>" }
+      - webhook: { to: gateway, body: { text: "<push {{ signal.data.tag }}>" } }
     end: done
+"#;
+
+const APP: &str = r#"
+journey: app
+entry: [{ on: app.opened }]
+reentry: { mode: concurrent }
+stages: [{ stage: pushed, enter: [{ webhook: { to: gateway, body: { text: "<app {{ signal.data.name }}>" } } }], end: done }]
 "#;
 
 pub const API: &str = r#"
@@ -139,6 +150,7 @@ impl Outlets {
             .put_contact_policy("channels: [gateway, sms]\ncountry: US", "test")
             .await?;
         publish(client, CAMPAIGN).await?;
+        publish(client, APP).await?;
         Ok(outlets)
     }
 
@@ -157,13 +169,54 @@ impl Outlets {
     pub async fn restore(&mut self, from: &str) -> Result<()> {
         self.worker.abort();
         self.shop.server.kill()?;
-        let setup = with_relay(setup(), &self.shop.relay.url());
+        let setup = with_relay(setup().with_faults(), &self.shop.relay.url());
         (self.shop.server, _) = restored(from, setup).await?;
         self.run("cluster begin-restored").await?;
         self.shop.server.ready().await?;
         self.shop.client = self.shop.server.client()?;
         self.worker = work(&self.shop, &self.calls);
         Ok(())
+    }
+
+    /// Lets a retention period erase every customer of a restored server.
+    pub async fn expire_everybody(&self) -> Result<()> {
+        let client = &self.shop.client;
+        self.shop.server.faults()?.skip(Duration::from_hours(25))?;
+        let code = client.preview_retention(1).await?.confirmation;
+        client.set_retention(1, &code, "test").await?;
+        until(
+            "the period is applied",
+            Duration::from_secs(60),
+            async || Ok(client.retention().await?.last_run.map(drop)),
+        )
+        .await
+    }
+
+    /// Reports a person by their ID alone, and returns whether they get a push message. Their displayed consent must agree.
+    pub async fn push(&self, person: Person) -> Result<bool> {
+        let (client, name) = (&self.shop.client, person.name());
+        let count = || self.api.bodies_with(&format!("<app {name}>")).len();
+        let before = count();
+        let signal = Signal::new("app.opened")
+            .source("app")
+            .customer("id", &name);
+        send(client, signal.data(&json!({ "name": name }))?).await?;
+        until_execution(client, &person.id(), "app", "is done", |e| {
+            e.owed.is_empty()
+        })
+        .await?;
+        let shown = client
+            .customer(&person.id(), Read::default())
+            .await?
+            .consent;
+        let is_sent = count() > before;
+        ensure!(
+            shown
+                .as_ref()
+                .is_none_or(|shown| shown.unsubscribed_at.is_none() == is_sent),
+            "{shown:?}"
+        );
+        Ok(is_sent)
     }
 
     /// Tries every channel, and returns those on which a message reached the person.

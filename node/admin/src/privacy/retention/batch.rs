@@ -10,6 +10,7 @@ use crate::privacy::service::PrivacyService;
 use crate::privacy::{coordinator, peer, records, request};
 use futures::{StreamExt, TryStreamExt};
 use sojourn_engine::catalog::CatalogState;
+use sojourn_engine::catalog::consent::is_lasting;
 use sojourn_engine::clock;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -66,7 +67,8 @@ pub(super) async fn start(
         for candidate in &candidates {
             suppress.extend(records::hide_addresses(&mut candidate.clone(), state).suppress);
         }
-        suppress.retain(|entry| entry.reason() == SuppressionReason::Unsubscribed);
+        suppress
+            .retain(|entry| entry.reason() == SuppressionReason::Unsubscribed || is_lasting(entry));
         let mut erasure = Erasure {
             workspace: workspace.to_owned(),
             pseudonym: PSEUDONYM.to_owned(),

@@ -3,8 +3,11 @@
 use super::Recorder;
 use super::customer::{addresses, true_since};
 use serde_json::json;
+use sojourn_engine::catalog::topics::Subscriber;
+use sojourn_engine::erasure::{RecordId, hashed_address};
 use sojourn_formats::hook::{Consent, Items, OptOut};
 use sojourn_journey::contact::consent::{SUBSCRIBED_SIGNAL, UNSUBSCRIBED};
+use sojourn_journey::signal::Identifier;
 use sojourn_node_messaging::suppressions;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1::{self, SuppressionReason};
@@ -36,6 +39,32 @@ impl Recorder<'_> {
         }
     }
 
+    /// Whether an erasure has kept an older opt-out for this key, and the consent is for an address that is or was theirs.
+    fn answers_erased_opt_out(
+        &self,
+        key: &v1::Identifier,
+        consent: &Consent,
+        is_own: bool,
+    ) -> bool {
+        let (state, space) = (self.api.catalog.state(), &self.hook.workspace);
+        let (Ok(key), Ok(address)) = (
+            Identifier::new(&key.name, &key.value),
+            state.listed_form(space, &consent.address),
+        ) else {
+            return false;
+        };
+        let erased = state
+            .erasures
+            .addresses_of(&RecordId::of(space, &key).to_string());
+        let who = Subscriber {
+            identifiers: vec![key],
+            ..Subscriber::default()
+        };
+        let kept = state.lasting_opt_outs(space, &who);
+        kept.iter().any(|entry| entry.at < consent.time)
+            && (is_own || erased.contains(&hashed_address(space, &address)))
+    }
+
     async fn lift(
         &self,
         consent: &Consent,
@@ -57,12 +86,21 @@ impl Recorder<'_> {
         };
         let removed = suppressions::remove(self.api, &CallContext::internal(), &removal).await?;
         for key in keys.iter().filter(|_| consent.covers_customer) {
-            let Some(record) = self.get(key).await? else {
-                continue;
+            let record = self.get(key).await?;
+            let own = record
+                .as_ref()
+                .map(|record| addresses(record, &OptOut::default()));
+            let is_own = own
+                .iter()
+                .flatten()
+                .any(|a| a.eq_ignore_ascii_case(&consent.address));
+            let is_needed = match record.and_then(|record| true_since(&record, UNSUBSCRIBED)) {
+                Some(at) => is_own && at < time,
+                None => {
+                    (is_own && removed > 0) || self.answers_erased_opt_out(key, consent, is_own)
+                }
             };
-            let own = addresses(&record, &OptOut::default());
-            let is_own = own.iter().any(|a| a.eq_ignore_ascii_case(&consent.address));
-            if is_own && true_since(&record, UNSUBSCRIBED).map_or(removed > 0, |at| at < time) {
+            if is_needed {
                 let (key, none) = (std::slice::from_ref(key), json!({}));
                 self.signal(key, SUBSCRIBED_SIGNAL, Some(time), &none, &none)
                     .await?;

@@ -3,6 +3,7 @@
 use super::definition::destinations;
 use sojourn_engine::actions::Trial;
 use sojourn_engine::catalog::View;
+use sojourn_engine::catalog::topics::Subscriber;
 use sojourn_journey::endpoint::Definition;
 use sojourn_journey::problem::short;
 use sojourn_journey::value::Value;
@@ -126,16 +127,15 @@ impl EndpointsService {
         if let Some(why) = self.obstacle(&view, space, endpoint) {
             return Err(not_sent(why));
         }
-        for address in trial.recipients().map_err(not_sent)? {
-            let listed = self.api.actions.authority.suppressions(space, &address);
-            let listed = listed.await.map_err(|why| {
-                not_sent(format_args!("the suppression list cannot be read: {why}"))
-            })?;
-            if !listed.is_empty() {
-                return Err(not_sent(format_args!(
-                    "{address} is on the suppression list"
-                )));
-            }
+        let mut who = Subscriber::default();
+        who.addresses.extend(trial.recipients().map_err(not_sent)?);
+        let listing = self.api.actions.authority.listing(space, who, false).await;
+        let listing = listing
+            .map_err(|why| not_sent(format_args!("the suppression list cannot be read: {why}")))?;
+        if let Some(v1::Suppression { address, .. }) = listing.entries.first() {
+            return Err(not_sent(format_args!(
+                "{address} is on the suppression list"
+            )));
         }
         self.api.require_sending(space, "the request")?;
         if call.left() <= MARGIN {

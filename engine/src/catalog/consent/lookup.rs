@@ -1,0 +1,174 @@
+//! Answers whether a person may be contacted, for the check before sending, for previews and for display.
+//!
+//! [`CatalogState::listing`] collects what the suppression list says about a person, and [`Inquiry::objection`] judges it. The
+//! steps are separate because the check before sending gets its listing from the catalog's owner.
+
+use super::{addresses_of, inherited, is_in_force};
+use crate::catalog::CatalogState;
+use crate::catalog::topics::Subscriber;
+use sojourn_journey::contact::screen::Audience;
+use sojourn_journey::contact::{ContactPolicy, EMAIL, consent};
+use sojourn_journey::customer::Customer;
+use sojourn_proto::v1::{
+    ConsentListing, CustomerConsent, Suppression, SuppressionReason, TopicChoice,
+};
+use std::collections::BTreeSet;
+
+/// A message whose consent is in question.
+pub struct Inquiry<'a> {
+    /// The customer whose journey sends it.
+    pub customer: &'a Customer,
+    /// Whom it is for. Opt-outs and topics apply only to [`Audience::Customer`].
+    pub audience: Audience,
+    /// The normalised addresses that it may reach.
+    pub recipients: BTreeSet<String>,
+    /// Whether the customer's consent speaks for those addresses.
+    pub reaches_customer: bool,
+    /// Its possible topics. The first one that is known counts.
+    pub topics: Vec<String>,
+}
+
+/// Why a message must not be sent.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Objection {
+    /// The customer has opted out of everything.
+    Unsubscribed,
+    /// A recipient is on the suppression list, or the customer's email address is listed as unsubscribed.
+    Listed(Suppression),
+    /// The person is not subscribed to the message's topic.
+    Topic(TopicChoice),
+}
+
+fn is_opt_out(entry: &Suppression) -> bool {
+    entry.reason() == SuppressionReason::Unsubscribed
+}
+
+/// The opt-out of a customer's email address covers every channel, but a STOP reply covers only its number.
+fn is_full_opt_out(entry: &Suppression, customer: &Customer) -> bool {
+    is_opt_out(entry)
+        && addresses_of(customer, EMAIL).contains(&entry.address)
+        && is_in_force(entry, customer)
+}
+
+/// When the customer opted out, on this record or on an erased one, if that still holds.
+fn opted_out_at(customer: &Customer, listing: &ConsentListing) -> Option<i64> {
+    let recorded = consent::unsubscribed_at(customer).map(|at| at.0);
+    recorded.or_else(|| inherited::latest_in_force(&listing.inherited, customer))
+}
+
+impl<'a> Inquiry<'a> {
+    /// An ordinary message to the customer.
+    pub fn new(customer: &'a Customer, to: Option<String>, topic: Option<&str>) -> Inquiry<'a> {
+        Inquiry {
+            customer,
+            audience: Audience::Customer,
+            recipients: to.into_iter().collect(),
+            reaches_customer: true,
+            topics: topic.map(str::to_owned).into_iter().collect(),
+        }
+    }
+
+    /// The identifiers and addresses whose listing decides.
+    pub fn subscriber(&self) -> Subscriber {
+        let mut who = match self.audience {
+            Audience::Customer => Subscriber::of(self.customer),
+            _ => Subscriber::default(),
+        };
+        who.addresses.extend(self.recipients.iter().cloned());
+        who
+    }
+
+    /// Judges the listing of [`Self::subscriber`].
+    pub fn objection(&self, listing: &ConsentListing) -> Option<Objection> {
+        let needs_consent = self.audience == Audience::Customer;
+        if needs_consent && opted_out_at(self.customer, listing).is_some() {
+            return Some(Objection::Unsubscribed);
+        }
+        let applies = |entry: &&Suppression| match (
+            self.recipients.contains(&entry.address),
+            is_opt_out(entry),
+        ) {
+            (is_recipient, false) => is_recipient,
+            _ if !needs_consent => false,
+            (true, true) => !self.reaches_customer || is_in_force(entry, self.customer),
+            (false, true) => is_full_opt_out(entry, self.customer),
+        };
+        // A bounce or complaint is named first, because consent would not lift it.
+        let entries = listing.entries.iter().filter(applies);
+        if let Some(entry) = entries.min_by_key(|entry| is_opt_out(entry)) {
+            return Some(Objection::Listed(entry.clone()));
+        }
+        let choice_of = |name: &String| listing.topics.iter().find(|one| one.topic == *name);
+        let choice = self.topics.iter().find_map(choice_of)?;
+        (needs_consent && !choice.subscribed).then(|| Objection::Topic(choice.clone()))
+    }
+
+    /// The opt-outs that later consent has replaced, given a listing that raised no objection.
+    pub fn superseded(&self, mut listing: ConsentListing) -> Vec<Suppression> {
+        if self.audience != Audience::Customer {
+            return Vec::new();
+        }
+        listing.entries.retain(|entry| {
+            !is_in_force(entry, self.customer)
+                && (entry.address.contains('@') || self.recipients.contains(&entry.address))
+        });
+        listing.inherited.retain(inherited::is_lasting);
+        [listing.entries, listing.inherited].concat()
+    }
+}
+
+impl CatalogState {
+    /// Everything that the list says about a person. It includes their topics if there is a `policy`.
+    pub fn listing(
+        &self,
+        workspace: &str,
+        who: &Subscriber,
+        policy: Option<&ContactPolicy>,
+    ) -> ConsentListing {
+        let mut entries = Vec::new();
+        for address in &who.addresses {
+            let listed = self.suppressions_of(workspace, address).into_iter();
+            entries.extend(listed.filter(|entry| entry.topic.is_empty()).map(|entry| {
+                Suppression {
+                    address: address.clone(),
+                    ..entry
+                }
+            }));
+        }
+        ConsentListing {
+            entries,
+            inherited: self.inherited_opt_outs(workspace, who),
+            topics: policy.map_or_else(Vec::new, |policy| {
+                self.topic_choices(workspace, policy, who)
+            }),
+        }
+    }
+
+    /// Predicts the check before sending from this copy of the list.
+    pub fn objection(
+        &self,
+        workspace: &str,
+        policy: &ContactPolicy,
+        inquiry: &Inquiry<'_>,
+    ) -> Option<Objection> {
+        let policy = (!inquiry.topics.is_empty()).then_some(policy);
+        inquiry.objection(&self.listing(workspace, &inquiry.subscriber(), policy))
+    }
+
+    /// Describes a customer's consent.
+    pub fn consent(&self, workspace: &str, customer: &Customer) -> CustomerConsent {
+        let any_message = Inquiry::new(customer, None, None);
+        let listing = self.listing(workspace, &any_message.subscriber(), None);
+        let is_stopped = any_message.objection(&listing).is_some();
+        let own = opted_out_at(customer, &listing);
+        let (opt_outs, blocks): (Vec<_>, Vec<_>) = (listing.entries.into_iter())
+            .filter(|entry| is_in_force(entry, customer))
+            .partition(is_opt_out);
+        CustomerConsent {
+            phone_only: !is_stopped && !opt_outs.is_empty(),
+            unsubscribed_at: own.or(opt_outs.iter().map(|entry| entry.at).max()),
+            resubscribed_at: consent::resubscribed_by(customer).map(|at| at.0),
+            blocks,
+        }
+    }
+}

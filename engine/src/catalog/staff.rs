@@ -1,0 +1,94 @@
+//! Decides whether a colleague may still be sent a workspace's emails, tasks, reports and alerts.
+
+use super::CatalogState;
+use super::address::normalize;
+use crate::access::{AccessState, EVERYWHERE};
+use crate::erasure::hashed_address;
+use sojourn_proto::stored::{AccessChange, Departure, Principal};
+
+fn hash(address: &str) -> String {
+    hashed_address(EVERYWHERE, normalize(address).as_deref().unwrap_or(address))
+}
+
+/// The workspaces that a person leaves if their record becomes `after`, or is deleted.
+pub fn departures(before: &Principal, after: Option<&Principal>) -> Vec<Departure> {
+    let kept = after.map_or(&[][..], |after| &after.grants);
+    let places = before.grants.iter().map(|grant| &grant.workspace);
+    places
+        .filter(|place| !kept.iter().any(|grant| grant.workspace == **place))
+        .map(|place| Departure {
+            person: hash(&before.name),
+            workspace: place.clone(),
+        })
+        .collect()
+}
+
+/// Adds the departures that follow from a change. A deleted account leaves every workspace, but someone who was only invited
+/// leaves just the one that removes them.
+pub fn add_departures(state: &AccessState, change: &mut AccessChange) {
+    let deleted = change.delete_principals.iter().map(|id| (*id, None));
+    let changed = change.put_principals.iter().map(|one| (one.id, Some(one)));
+    for (id, after) in deleted.chain(changed) {
+        let Some(before) = state.principal(id) else {
+            continue;
+        };
+        let Some(person) = &before.person else {
+            continue;
+        };
+        let was_colleague = person.last_login_at > 0 || before.disabled;
+        if after.is_none() {
+            let place = if was_colleague { EVERYWHERE } else { "" };
+            change.departures.push(Departure {
+                person: hash(&before.name),
+                workspace: place.to_owned(),
+            });
+        } else if was_colleague {
+            change.departures.extend(departures(before, after));
+        }
+    }
+}
+
+impl CatalogState {
+    /// Checks a staff recipient. Addresses that never had an account, such as a team's mailbox, always pass.
+    ///
+    /// # Errors
+    /// The address belongs to a person who is disabled, or who has left the workspace.
+    pub fn check_staff(&self, workspace: &str, to: &str) -> Result<(), String> {
+        let Ok(address) = normalize(to) else {
+            return Ok(());
+        };
+        let is_theirs = |name: &str| match name.is_ascii() {
+            true => name.eq_ignore_ascii_case(&address),
+            false => normalize(name).is_ok_and(|name| name == address),
+        };
+        let covers = |place: &str| place == EVERYWHERE || place == workspace;
+        let (access, hashed) = (&self.access, hash(&address));
+        let own_departures = || {
+            access
+                .departures()
+                .iter()
+                .filter(|one| one.person == hashed)
+        };
+        let mut people = access.principals().filter(|one| one.account.is_none());
+        let has_left = match people.find(|person| is_theirs(&person.name)) {
+            Some(person) if person.disabled => {
+                return Err(format!(
+                    "the account of {address} is disabled; choose another recipient, or enable it"
+                ));
+            }
+            Some(person) if person.grants.iter().any(|grant| covers(&grant.workspace)) => false,
+            Some(person) if person.grants.is_empty() => true,
+            // Below feature level 10, only the audit trail's names show who was deleted.
+            None if own_departures().next().is_none() => {
+                access.former().iter().any(|one| is_theirs(&one.name))
+            }
+            _ => own_departures().any(|one| covers(&one.workspace)),
+        };
+        match has_left {
+            true => Err(format!(
+                "{address} is no longer a member of workspace {workspace}; choose another recipient, or invite them again"
+            )),
+            false => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! Reads what the list says about one person from the catalog's owner.
+
+use super::authority::entries_of;
+use super::{entries, topics};
+use sojourn_engine::catalog::topics::Subscriber;
+use sojourn_engine::convert::value::{identifier_from, identifier_to};
+use sojourn_journey::feature::Feature;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::dispatch::at_catalog_owner;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::rpc;
+use sojourn_proto::v1::{ConsentListing, ConsentListingRequest};
+use tonic::Status;
+
+/// A person's listing, including every acknowledged change.
+pub(crate) async fn of(
+    api: &ApiContext,
+    call: &CallContext,
+    space: &str,
+    who: &Subscriber,
+    with_topics: bool,
+) -> Result<ConsentListing, Status> {
+    if who.addresses.is_empty() && who.identifiers.is_empty() {
+        return Ok(ConsentListing::default());
+    }
+    if !api.catalog.level().has(Feature::LastingOptOuts) {
+        return Box::pin(from_earlier_release(api, call, space, who, with_topics)).await;
+    }
+    let request = ConsentListingRequest {
+        workspace: space.to_owned(),
+        addresses: who.addresses.iter().cloned().collect(),
+        identifiers: who.identifiers.iter().map(identifier_to).collect(),
+        topics: with_topics,
+    };
+    let here = || get(api, call, &request);
+    at_catalog_owner(
+        api,
+        call,
+        rpc::suppressions::GetListing,
+        None,
+        &request,
+        here,
+    )
+    .await
+}
+
+/// Handles `Suppressions.GetListing`.
+pub(super) async fn get(
+    api: &ApiContext,
+    call: &CallContext,
+    request: &ConsentListingRequest,
+) -> Result<ConsentListing, Status> {
+    entries::catch_up(api, call).await?;
+    let who = Subscriber {
+        identifiers: request
+            .identifiers
+            .iter()
+            .cloned()
+            .map(identifier_from)
+            .collect(),
+        addresses: request.addresses.iter().cloned().collect(),
+    };
+    let space = &request.workspace;
+    let policy = request.topics.then(|| topics::policy(api, space));
+    Ok(api.catalog.state().listing(space, &who, policy.as_deref()))
+}
+
+/// Asks an owner that may not have `GetListing`. Only inherited opt-outs come from this node's copy.
+async fn from_earlier_release(
+    api: &ApiContext,
+    call: &CallContext,
+    space: &str,
+    who: &Subscriber,
+    with_topics: bool,
+) -> Result<ConsentListing, Status> {
+    let mut listing = api.catalog.state().listing(space, who, None);
+    listing.entries.clear();
+    for address in &who.addresses {
+        listing
+            .entries
+            .extend(entries_of(api, call, space, address).await?);
+    }
+    if with_topics {
+        listing.topics = topics::choices(api, call, space, who).await?;
+    }
+    Ok(listing)
+}
