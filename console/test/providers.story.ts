@@ -216,6 +216,8 @@ test("no rule matches an unverified address", async () => {
   expect(await logIn("kim")).toMatchObject({ grants: [{ profile: "admin" }] });
   await logIn("bo");
 
+  const onlyInUserInfo = { claims: { email, email_verified: undefined }, info: { email_verified: false } };
+  expect(await logIn("bo", onlyInUserInfo)).toMatchObject({ grants: [{ profile: "viewer" }] });
   const unverified = { claims: { email, email_verified: false } };
   expect(await logIn("bo", unverified)).toMatchObject({ email: "bo@example.com", grants: [{ profile: "viewer" }] });
   expect(await testLogin("bo", unverified)).toMatchObject({

@@ -3,7 +3,7 @@
 use super::http::Object;
 use crate::people::fields::normalise;
 use serde_json::Value;
-use sojourn_proto::v1::{LoginProvider, TestedClaim};
+use sojourn_proto::v1::{LoginProvider, LoginRule, TestedClaim};
 use std::collections::BTreeMap;
 
 /// The claims of a verified ID token, and the user info that goes with them.
@@ -42,10 +42,14 @@ impl Claims {
         Ok(())
     }
 
-    /// Whether the address or a claim that a rule needs is missing.
+    /// Whether the address or a claim that a rule needs is missing. A rule that matches an address needs `email_verified`.
     pub(super) fn is_incomplete(&self, provider: &LoginProvider) -> bool {
-        let mut rules = provider.rules.iter();
-        self.text(email_claim(provider)).is_none() || rules.any(|rule| !self.has(&rule.claim))
+        let lacks_claim = |rule: &LoginRule| {
+            let matches_address =
+                rule.value.contains('@') && self.matches(&rule.claim, &rule.value);
+            !self.has(&rule.claim) || (matches_address && !self.has("email_verified"))
+        };
+        self.text(email_claim(provider)).is_none() || provider.rules.iter().any(lacks_claim)
     }
 
     /// The ID token takes precedence over the user info.
@@ -94,14 +98,16 @@ impl Claims {
     /// Whether a claim's value is an address that the provider reports as unverified. Neither accounts nor rules trust one.
     ///
     /// `email_verified` describes `email` and its copies in other claims, but says nothing about a different address.
+    /// Likewise, `user.email_verified` describes `user.email`.
     fn is_unverified(&self, path: &str, value: &str) -> bool {
-        let sent = |name: &'static str| {
-            let sources = [&self.id_token, &self.user_info].into_iter();
-            sources.filter_map(move |claims| find(claims, name))
+        let sent = |name: &str| {
+            let found = [find(&self.id_token, name), find(&self.user_info, name)];
+            found.into_iter().flatten()
         };
+        let is_denied = |claim: &str| !sent(&format!("{claim}_verified")).all(is_true);
         let mut addresses = sent("email").flat_map(items).filter_map(Value::as_str);
-        !sent("email_verified").all(is_true)
-            && (path == "email" || addresses.any(|address| normalise(address) == normalise(value)))
+        let is_copy = addresses.any(|address| normalise(address) == normalise(value));
+        (path.ends_with("email") && is_denied(path)) || (is_copy && is_denied("email"))
     }
 
     /// Whether user info that a real login would not fetch marks the address as unverified.
@@ -252,6 +258,8 @@ mod tests {
                 ("upn", json!({ "upn": KIM, "email": " Kim@Example.org", "email_verified": verdict }), json!({})),
                 ("upn", json!({ "upn": KIM, "email": ["bo@example.org", KIM], "email_verified": verdict }), json!({})),
                 ("upn", json!({ "upn": KIM, "email": "bo@example.org" }), json!({ "email": KIM, "email_verified": verdict })),
+                ("user.email", json!({ "user": { "email": KIM, "email_verified": verdict } }), json!({})),
+                ("https://a.example/email", json!({ "https://a.example/email": KIM }), json!({ "https://a.example/email_verified": verdict })),
                 ("user.mails", json!({ "user": { "mails": [KIM] }, "email": KIM, "email_verified": verdict }), json!({})),
             ];
             for (claim, token, info) in cases {
