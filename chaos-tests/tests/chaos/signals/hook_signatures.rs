@@ -159,7 +159,7 @@ async fn hooks_refuse_token_extensions_and_warn_without_an_audience() -> Result<
     let bench = Bench::start().await?;
     bench.files.write("default/key", "shared")?;
     let sign = |header: &Value, audience: &str| {
-        let claims = json!({ "iss": "shop", "aud": [audience], "exp": 1e11 });
+        let claims = json!({ "iss": "shop", "aud": [audience], "nbf": "1700000000", "exp": 1e11 });
         let parts = [header, &claims].map(|part| BASE64_URL_SAFE_NO_PAD.encode(part.to_string()));
         let signed = parts.join(".");
         let key = hmac::Key::new(hmac::HMAC_SHA256, b"shared");

@@ -65,8 +65,13 @@ pub(super) fn sign(oauth: &OAuth2, credential: &str, now: i64) -> Result<String,
 /// Reads a key in PKCS #8 or PKCS #1. Its line breaks may be escaped, as they often are in environment variables.
 fn read_key(text: &str) -> Result<RsaKeyPair, String> {
     // Line breaks are dropped, because the reader would take everything before a blank line for headers.
-    let blocks = pem::parse_many(text.replace("\\n", " ").replace('\n', " ")).unwrap_or_default();
-    let block = |label: &str| blocks.iter().find(|block| block.tag() == label);
+    let text = text.replace("\\n", " ").replace('\n', " ");
+    // A pasted key may have a damaged last line, or be surrounded by other text.
+    let block = |label: &str| {
+        let start = text.find(&format!("-----BEGIN {label}-----"))?;
+        let (block, _) = text[start..].split_once("-----END")?;
+        pem::parse(format!("{block}-----END {label}-----")).ok()
+    };
     let key = match (block("PRIVATE KEY"), block("RSA PRIVATE KEY")) {
         (Some(key), _) => RsaKeyPair::from_pkcs8(key.contents()),
         (None, Some(key)) => RsaKeyPair::from_der(key.contents()),
@@ -90,6 +95,9 @@ mod tests {
                 assert!(why.starts_with("was rejected"), "{text:?} {why}");
             }
         }
+        let pasted =
+            block("OTHER").replace('A', "!") + block("PRIVATE KEY").trim_end_matches("-\n");
+        assert!(read_key(&pasted).unwrap_err().starts_with("was rejected"));
         let encrypted = read_key(&block("ENCRYPTED PRIVATE KEY"));
         assert_eq!(encrypted.unwrap_err(), "contains no readable key");
     }

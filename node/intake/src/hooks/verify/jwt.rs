@@ -37,7 +37,7 @@ pub(super) async fn verify(
     now: i64,
 ) -> Result<(), Refusal> {
     let invalid = |why: &str| Refusal::unauthorized(format!("the token is invalid: {why}"));
-    let token = Jwt::parse(token.strip_prefix("Bearer ").unwrap_or(token)).map_err(invalid)?;
+    let mut token = Jwt::parse(token.strip_prefix("Bearer ").unwrap_or(token)).map_err(invalid)?;
     let is_signed = match (keys, token.algorithm()) {
         (Keys::Shared(secrets), "HS256") => {
             (secrets.iter()).any(|secret| token.is_signed_with_secret(secret.as_bytes()))
@@ -56,6 +56,12 @@ pub(super) async fn verify(
         return Err(Refusal::unauthorized(
             "the token is not signed by a known key; expected HS256 with a secret, or RS256 or ES256 with `jwks`",
         ));
+    }
+    // A sender may write this number as text.
+    if let Some(start) = token.claims.get_mut("nbf")
+        && let Some(Ok(seconds)) = start.as_str().map(str::parse)
+    {
+        *start = Value::Number(seconds);
     }
     let lifetime = token.check_lifetime(now as f64 / 1e6, START_SKEW);
     lifetime.map_err(|why| invalid(&why))?;
