@@ -24,11 +24,11 @@ impl Client {
         answer.await
     }
 
-    /// Adds up to 1,000 opt-outs, bounces and complaints to the suppression list, and returns the invalid ones. This needs
+    /// Adds up to 1,000 SMS opt-outs, bounces and complaints to the suppression list, and returns the invalid ones. This needs
     /// only the permission `signals.send`, but `executions.act` on a node that runs 0.3.0 or earlier.
     ///
     /// # Errors
-    /// An entry is manual, or the cluster has not reached feature level 8.
+    /// An entry is of another kind or has a topic, note or hashed address, or the cluster has not reached feature level 8.
     pub async fn add_opt_outs(
         &self,
         suppressions: Vec<v1::Suppression>,

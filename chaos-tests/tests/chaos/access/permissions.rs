@@ -245,7 +245,7 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
     let token = guarded.token("default", "sender").await?;
     let sender = guarded.client(&token)?;
     for reason in [Unsubscribed, HardBounce, Complaint, Manual] {
-        let entries = ["ann@example.org", "nobody"].map(|address| v1::Suppression {
+        let entries = ["+447700900101", "nobody"].map(|address| v1::Suppression {
             address: address.to_owned(),
             reason: reason.into(),
             ..Default::default()
@@ -253,12 +253,48 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
         let rejected = sender.add_opt_outs(entries.into(), "import").await;
         ensure!(rejected.ok().map(|all| all.len()) == (reason != Manual).then_some(1));
     }
-    let remove = ["suppression", "remove", "ann@example.org"];
+    let remove = ["suppression", "remove", "+447700900101"];
     says(&guarded.ends(&token, 1, &remove).await?, "executions.act")?;
     let trail = guarded.ends(&guarded.root, 0, &["audit", "list"]).await?;
     says(&trail, "Suppressions.AddOptOuts")?;
     let admin = guarded.admin()?;
     ensure!(admin.remove_suppression(remove[2], None, "test").await? == 3);
+
+    let entry = |address: &str, topic: &str, note: &str, at| v1::Suppression {
+        address: address.to_owned(),
+        reason: Unsubscribed.into(),
+        topic: topic.to_owned(),
+        note: note.to_owned(),
+        at,
+        ..Default::default()
+    };
+    let bo = "+447700900102";
+    let hashed = sojourn_engine::erasure::hashed_address("default", bo);
+    for refused in [
+        entry("bo@example.org", "", "", 1),
+        entry(&hashed, "", "", 1),
+        entry(bo, "news", "", 1),
+        entry(bo, "", "note", 1),
+    ] {
+        let error = sender.add_opt_outs(vec![refused], "import").await.err();
+        says(&format!("{error:?}"), "use Suppressions.Add")?;
+    }
+    admin
+        .add_suppressions(vec![entry(bo, "", "by letter", 1)], "test")
+        .await?;
+    let quota = ["workspace", "quota", "default", "--signals-per-second", "1"];
+    guarded.ends(&guarded.root, 0, &quota).await?;
+    let repeated = vec![entry("+44 7700 900102", "", "", 0); 1_000];
+    sender.add_opt_outs(repeated.clone(), "import").await?;
+    let list = guarded
+        .ends(&guarded.root, 0, &["suppression", "list", "--json"])
+        .await?;
+    ensure!(
+        list.contains("by letter") && !list.contains("1970-"),
+        "{list}"
+    );
+    let hasty = sender.with_deadline(std::time::Duration::from_secs(1));
+    ensure!(hasty.add_opt_outs(repeated, "import").await.is_err());
     Ok(())
 }
 

@@ -51,9 +51,21 @@ impl OptOuts {
             if entries.is_empty() {
                 return Ok(());
             }
-            let invalid = self.client.add_opt_outs(entries, ACTOR).await.map_err(|error| {
+            let result = loop {
+                match self.client.add_opt_outs(entries.clone(), ACTOR).await {
+                    // A low quota can hold a batch back for longer than a request's deadline.
+                    Err(error) if error.cause() == "overloaded_workspace" => {
+                        tokio::time::sleep(error.retry_after().unwrap_or_default()).await;
+                    }
+                    result => break result,
+                }
+            };
+            let invalid = result.map_err(|error| {
                 let mut error = CliError::from(error);
-                error.text = format!("the file's SMS opt-outs, bounces and complaints could not be suppressed: {}", error.text);
+                error.text = format!(
+                    "the file's SMS opt-outs, bounces and complaints could not be suppressed: {}",
+                    error.text
+                );
                 error
             })?;
             for rejected in invalid {

@@ -10,7 +10,7 @@ import {
   EventLogs,
 } from "../../api/event-logs";
 import { Paths } from "../../api/generated/sojourn/v1/paths_pb";
-import { Suppressions } from "../../api/suppressions";
+import { type Suppression, Suppressions } from "../../api/suppressions";
 
 export type LogRequest = MessageInitShape<typeof EventLogRequestSchema> & { workspace: string; definition: string };
 
@@ -56,16 +56,25 @@ export async function prepare(workspace: string, { titles, definitionText }: Eve
 /** Sends one batch and adds its results to `totals`. Signals have IDs, so repeating them is safe. */
 export async function send(workspace: string, batch: Uint8Array, totals: Totals): Promise<Totals> {
   const { signals, optOuts, suppressions } = fromBinary(ConvertEventLogResponseSchema, batch);
-  const request = { workspace, suppressions, actor: myName() || "import" };
-  const { rejected } =
-    suppressions.length > 0
-      ? await call(Suppressions.method.addOptOuts, request, undefined, timeout)
-      : { rejected: [] };
+  const rejected = suppressions.length > 0 ? await suppress(workspace, suppressions) : [];
   const { reason } = await sendSignals(workspace, optOuts, { imported: 0, duplicates: 0, refused: 0 });
   return sendSignals(workspace, signals, {
     ...totals,
     consentProblem: totals.consentProblem ?? rejected[0]?.error ?? reason,
   });
+}
+
+/** Returns the invalid entries. Entries count towards the quota of signals, so a batch may have to wait. */
+async function suppress(workspace: string, suppressions: Suppression[]) {
+  const request = { workspace, suppressions, actor: myName() || "import" };
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      const { rejected } = await call(Suppressions.method.addOptOuts, request, undefined, timeout);
+      return rejected;
+    } catch (error) {
+      await waitToRetry(error, attempt);
+    }
+  }
 }
 
 async function sendSignals(workspace: string, signals: Signal[], totals: Totals): Promise<Totals> {
@@ -92,12 +101,16 @@ async function sendSignals(workspace: string, signals: Signal[], totals: Totals)
       waiting = undecided;
       if (waiting.length > 0) throw error;
     } catch (error) {
-      const isBusy = ConnectError.from(error).code === Code.ResourceExhausted;
-      if (attempt === attempts || !(isBusy || toApiError(error).passing)) throw error;
-      await new Promise((resume) => {
-        setTimeout(resume, 500 * attempt);
-      });
+      await waitToRetry(error, attempt);
     }
   }
   return sum;
+}
+
+/** Throws the error if it is final. */
+async function waitToRetry(error: unknown, attempt: number) {
+  if (attempt === attempts || !toApiError(error).passing) throw error;
+  await new Promise((resume) => {
+    setTimeout(resume, 500 * attempt);
+  });
 }

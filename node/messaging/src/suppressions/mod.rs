@@ -8,6 +8,7 @@ pub(super) mod entries;
 mod import;
 pub(super) mod listing;
 mod register;
+mod senders;
 pub(super) mod topics;
 
 pub(crate) use register::register;
@@ -98,20 +99,6 @@ impl SuppressionsService {
                 .iter()
                 .any(|entry| !entry.topic.is_empty()),
         )
-    }
-
-    pub(crate) async fn add_opt_outs(
-        &self,
-        call: CallContext,
-        request: v1::AddSuppressionsRequest,
-    ) -> Result<v1::AddOptOutsResponse, Status> {
-        let mut reasons = request.suppressions.iter().map(v1::Suppression::reason);
-        if reasons.any(|reason| reason == v1::SuppressionReason::Manual) {
-            let why = "a manual entry is not an opt-out; add it with Suppressions.Add";
-            return Err(errors::invalid_field("suppressions", why));
-        }
-        let rejected = add(&self.api, &call, &request).await?.rejected;
-        Ok(v1::AddOptOutsResponse { rejected })
     }
 
     pub(crate) async fn check_remove(
