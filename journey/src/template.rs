@@ -5,7 +5,7 @@ use crate::value::Value;
 use liquid::{Fragment, Program};
 use placeholder::Placeholder;
 
-mod foreign;
+pub(crate) mod foreign;
 pub mod html;
 pub mod language;
 mod liquid;

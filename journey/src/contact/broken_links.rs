@@ -2,7 +2,7 @@
 
 use crate::problem::short;
 use crate::template::html::{self, Token};
-use crate::template::{OPEN, url};
+use crate::template::{OPEN, foreign, url};
 use std::collections::BTreeSet;
 
 /// The maximum number of links that are reported for one message.
@@ -46,6 +46,10 @@ fn remedy(url: &str) -> Option<String> {
     let first = url.split(['/', '?', '#']).next().unwrap_or_default();
     let scheme = url::split_scheme(url);
     let remedy = match scheme.as_ref().map(|(name, rest)| (name.as_str(), *rest)) {
+        _ if foreign::starts_with_relay_tag(url) => return None,
+        _ if foreign::is_altered_relay_tag(url) => {
+            "Markdown alters the relay's tag, so write <a href=\"TAG\">"
+        }
         _ if first.starts_with("www.") => return Some(format!("write https://{}", short(url))),
         Some(("http" | "https", rest)) => {
             let host = rest

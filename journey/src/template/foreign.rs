@@ -60,6 +60,20 @@ pub(super) fn relay_tag(text: &str) -> Option<&str> {
     first(text, true).map(|found| found.as_str())
 }
 
+/// Whether a relay supplies the start of a URL.
+pub(crate) fn starts_with_relay_tag(url: &str) -> bool {
+    first(url, true).is_some_and(|found| found.start() == 0)
+}
+
+/// Whether a URL started with a relay's tag before Markdown encoded it or removed its angle brackets.
+pub(crate) fn is_altered_relay_tag(url: &str) -> bool {
+    let decoded = url
+        .replace("%5B", "[")
+        .replace("%5D", "]")
+        .replace("%7C", "|");
+    starts_with_relay_tag(&decoded) || starts_with_relay_tag(&format!("<{url}>"))
+}
+
 /// The offset of the first merge tag in an author's text that no relay replaces, and what to write instead.
 pub(super) fn find(text: &str) -> Option<(usize, String)> {
     let found = first(text, false)?;

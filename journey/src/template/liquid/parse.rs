@@ -107,12 +107,17 @@ pub(in crate::template) fn relay_tag(source: &str) -> Option<&str> {
     texts.find_map(|token| foreign::relay_tag(token.content))
 }
 
-/// Whether the text after a `{%` starts with one of Liquid's tags, even a misspelt one.
+/// Whether the text after a `{%` starts with one of Liquid's tags, even a misspelt or unsupported one.
 pub(in crate::template) fn resembles_tag_name(text: &str) -> bool {
     let text = text.trim_start_matches('-').trim_start();
     let name = scan::name(text).map_or("", |(name, _)| name.trim_start_matches("end"));
     let known = BLOCKS.into_iter().chain(OTHER_TAGS).chain(["doc"]);
-    text.starts_with('#') || nearest(name, known).is_some()
+    // Two edits turn a short name into another word, such as `now` into `raw`.
+    let is_typo =
+        |near: &str| name.len() > 3 || strsim::damerau_levenshtein(&name.to_lowercase(), near) <= 1;
+    text.starts_with('#')
+        || unsupported_logic(name).is_some()
+        || nearest(name, known).is_some_and(is_typo)
 }
 
 impl<'s> Parser<'s> {
@@ -397,8 +402,9 @@ fn variable(text: &str) -> Option<&str> {
         .then_some(name)
 }
 
-fn alternative(tag: &str) -> String {
-    let advice = match tag {
+/// What to write instead of a tag with which other template languages express logic.
+fn unsupported_logic(tag: &str) -> Option<&'static str> {
+    Some(match tag {
         "include" | "render" | "section" | "layout" | "extends" | "block" => {
             "put shared content in an email layout"
         }
@@ -409,6 +415,15 @@ fn alternative(tag: &str) -> String {
         "connected_content" => {
             "fetch the data with an awaited action, and read `action.NAME.result`"
         }
+        _ => return None,
+    })
+}
+
+fn alternative(tag: &str) -> String {
+    if let Some(advice) = unsupported_logic(tag) {
+        return advice.to_owned();
+    }
+    let advice = match tag {
         "raw" | "doc" => "move it out of `{% liquid %}`",
         _ if tag.contains("unsubscribe") => "link to `unsubscribe:`",
         _ if tag.contains("preferences") => "link to `preferences:`",

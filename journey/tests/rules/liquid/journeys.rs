@@ -76,6 +76,7 @@ fn tags_for_a_relay_or_receiver_are_sent_with_a_warning() {
         email: { to: a@b.c, subject: Hi, text: 'TAG' } => <%asm_group_unsubscribe_raw_url%>
         webhook: { to: mailer, body: '{{ 1 }} TAG' } => {% unsubscribe %}
         call: { to: mailer, text: 'TAG' } => {% web_view %}
+        call: { to: mailer, text: 'TAG' } => {% now %}
     ";
     for (action, tag) in rows(table) {
         let text = journey(&action.replace("TAG", &tag));
@@ -95,6 +96,8 @@ fn tags_for_a_relay_or_receiver_are_sent_with_a_warning() {
     for mistake in [
         "email: { to: a@b.c, subject: Hi, text: '%unsubscribe_url% *|FNAME|*' }",
         "email: { to: a@b.c, subject: Hi, text: '{% unsubscribe %}' }",
+        "webhook: { to: mailer, body: '{% include footer %}' }",
+        "call: { to: mailer, text: '{% abort_message() %}' }",
         "webhook: { to: mailer, body: '{% asign a = 1 %}' }",
         "webhook: { to: mailer, body: '{% if true %}{% unsubscribe %}{% endif %}' }",
     ] {
