@@ -11,7 +11,8 @@ use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 
-/// A data directory at feature level 8. Its journeys `offer` and `broken` send emails with the subjects below.
+/// A data directory at feature level 8. Its journeys `offer` and `broken` send emails with the subjects below, and
+/// `refund` with `Total {{- 40 }}`.
 const EARLIER: &[u8] = include_bytes!("liquid/earlier.tar.gz");
 const OFFER: &str = "Hi{% if customer.pro %} PRO50{% endif %}";
 const BROKEN: &str = "{% wave %} *|FNAME|*";
@@ -61,13 +62,14 @@ async fn tags_run_once_an_earlier_journey_is_edited() -> Result<()> {
         Ok(finished.status.success().then_some(()))
     })
     .await?;
-    for name in ["offer", "broken"] {
+    for name in ["offer", "broken", "refund"] {
         let text = shop.client.journey(name, None).await?.text;
         ensure!(shop.client.validate(&text).await?.valid);
         let again = shop.client.publish(&text, "test").await?;
         ensure!(again.unchanged, "{again:?}");
         says(&format!("{:?}", again.problems), "not read as Liquid")?;
     }
+    sends(&shop, "till.refund", "al", "Total -40").await?;
     sends(&shop, "web.joined", "bo", OFFER).await?;
     ensure!(shop.client.publish(&without_tags, "test").await?.unchanged);
     publish(&shop.client, &edited).await?;
@@ -131,6 +133,32 @@ async fn only_level_9_refuses_the_tags_of_a_relay() -> Result<()> {
                 .as_ref()
                 .map(|why| why.to_string().contains("feature level 10"));
             ensure!(names_level == is_refused.then_some(true), "{refusal:?}");
+        }
+    }
+    Ok(())
+}
+
+#[test]
+fn a_link_is_reported_only_if_markdown_alters_its_relay_tag() -> Result<()> {
+    use sojourn_engine::actions::email::template::Source;
+    use sojourn_journey::template::Syntax;
+    for (tag, survives) in [
+        ("%unsubscribe_url%", true),
+        ("<%asm_group_unsubscribe_raw_url%>", false),
+        ("[[UNSUB_LINK_EN]]", false),
+        ("*|UNSUB:https://shop.example/bye|*", false),
+    ] {
+        for (link, works) in [
+            (format!("[x]({tag})"), survives),
+            (format!("<a href=\"{tag}\">x</a>"), true),
+        ] {
+            let text = format!("Subject: Hi\n\nLeave {link}");
+            let source = Source::read(&text, Syntax::Liquid).map_err(anyhow::Error::msg)?;
+            ensure!(source.unfilled_html().contains(tag) == works, "{link}");
+            let warnings = source.warnings().concat();
+            for words in ["cannot work", "Markdown alters"] {
+                ensure!(warnings.contains(words) != works, "{link}: {warnings}");
+            }
         }
     }
     Ok(())
