@@ -10,6 +10,9 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+/// The most bytes in a file that is read whole, before and after unpacking. No request to a server can be larger.
+const TEXT_BYTES: u64 = 16 << 20;
+
 /// An opened file.
 pub(super) struct Opened {
     pub reader: Stream,
@@ -21,10 +24,6 @@ pub(super) struct Opened {
 }
 
 /// Opens a file, or the standard input for `-`.
-pub(super) fn open(path: &Path, encoding: Option<&'static Encoding>) -> io::Result<Opened> {
-    open_with(path, encoding, &Options::default())
-}
-
 pub(super) fn open_with(
     path: &Path,
     encoding: Option<&'static Encoding>,
@@ -33,6 +32,14 @@ pub(super) fn open_with(
     if path.as_os_str() == "-" {
         return from_stream(io::stdin(), encoding, options);
     }
+    match open_file(path)? {
+        (file, Some(size)) => from_seekable(file, size, encoding, options),
+        (file, None) => from_stream(file, encoding, options),
+    }
+}
+
+/// A file, and its size unless it is a pipe or a device.
+fn open_file(path: &Path) -> io::Result<(std::fs::File, Option<u64>)> {
     let file = std::fs::File::open(path)?;
     let meta = file.metadata()?;
     if meta.is_dir() {
@@ -41,10 +48,7 @@ pub(super) fn open_with(
             "it is a directory, expected a file; name one of the files in it",
         ));
     }
-    match meta.is_file() {
-        true => from_seekable(file, meta.len(), encoding, options),
-        false => from_stream(file, encoding, options),
-    }
+    Ok((file, meta.is_file().then_some(meta.len())))
 }
 
 pub(super) fn from_bytes(
@@ -125,9 +129,19 @@ fn decode(
 }
 
 /// All of a text file, such as a mapping or a journey: in UTF-8, or in UTF-16 with a byte order mark.
+///
+/// # Errors
+/// The file cannot be read, is not text, or is larger than 16 MiB. A pipe or compressed file is read only up to that limit.
 pub fn read_text(path: &Path) -> io::Result<String> {
-    let mut bytes = Vec::new();
-    open(path, Some(UTF_8))?.reader.read_to_end(&mut bytes)?;
+    let raw = match path.as_os_str() == "-" {
+        true => read_whole(io::stdin(), None)?,
+        false => open_file(path).and_then(|(file, size)| read_whole(file, size))?,
+    };
+    let options = Options {
+        max_bytes: Some(TEXT_BYTES),
+        ..Options::default()
+    };
+    let mut bytes = read_whole(from_bytes(raw.into(), Some(UTF_8), &options)?.reader, None)?;
     if !bytes.contains(&b'\n') {
         // the line ends of old Macs
         for byte in bytes.iter_mut().filter(|byte| **byte == b'\r') {
@@ -140,6 +154,20 @@ pub fn read_text(path: &Path) -> io::Result<String> {
         let text = format!("line {line} is not utf-8; save the file as utf-8");
         io::Error::new(io::ErrorKind::InvalidData, text)
     })
+}
+
+fn read_whole(reader: impl Read, size: Option<u64>) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    if size > Some(TEXT_BYTES)
+        || reader.take(TEXT_BYTES + 1).read_to_end(&mut bytes)? as u64 > TEXT_BYTES
+    {
+        let text = format!(
+            "it is too large: the limit is {} MiB; check that it is the right file",
+            TEXT_BYTES >> 20
+        );
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
+    }
+    Ok(bytes)
 }
 
 struct Counted<R> {

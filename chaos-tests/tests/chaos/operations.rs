@@ -3,6 +3,7 @@
 mod alerts;
 mod apply;
 mod capacity;
+mod definition_files;
 mod demo;
 mod manual;
 mod monitoring;

@@ -95,7 +95,7 @@ pub(super) async fn accept(
 ) -> Result<Exit, CliError> {
     let client = anonymous(global)?;
     let link = match &args.code_file {
-        Some(file) => std::fs::read_to_string(file)
+        Some(file) => sojourn_formats::read_text(file)
             .map_err(|error| CliError::usage(format!("cannot read {}: {error}", file.display())))?,
         None => prompt::secret("Invitation link or code").await?,
     };

@@ -8,8 +8,6 @@ use std::path::Path;
 const FILES: usize = 5_000;
 /// How deeply folders may nest, which also ends a loop of links.
 const DEPTH: usize = 8;
-/// The most bytes in a file: the largest definition, saved as UTF-16.
-const FILE_BYTES: u64 = 4 << 20;
 
 const YAML: [&str; 3] = ["yaml", "yml", "json"];
 const TEMPLATES: [&str; 4] = ["md", "markdown", "html", "htm"];
@@ -129,10 +127,9 @@ impl Scan<'_> {
             self.problems.extend(skipped(&path));
             return;
         }
-        let text = std::fs::metadata(place).and_then(|meta| match meta.len() {
-            _ if !meta.is_file() => Err(std::io::Error::other("it is not a regular file")),
-            0..=FILE_BYTES => sojourn_formats::read_text(place),
-            _ => Err(std::io::Error::other("it is too large")),
+        let text = std::fs::metadata(place).and_then(|meta| match meta.is_file() {
+            true => sojourn_formats::read_text(place),
+            false => Err(std::io::Error::other("it is not a regular file")),
         });
         match text {
             Ok(text) => {
