@@ -5,8 +5,10 @@ use crate::value::Value;
 use liquid::{Fragment, Program};
 use placeholder::Placeholder;
 
+mod budget;
 pub(crate) mod foreign;
 pub mod html;
+mod joined_links;
 pub mod language;
 mod liquid;
 mod marked;
@@ -15,6 +17,7 @@ mod printed;
 mod syntax;
 pub mod url;
 
+pub use budget::{Budget, OverBudget};
 pub use liquid::amount;
 pub use marked::{CLOSE, Filled, Marked, OPEN};
 pub use syntax::{Syntax, has_tags};
@@ -25,8 +28,6 @@ pub const MAX_RENDERED: usize = 64 * 1024;
 const MAX_VALUES: usize = 1024 * 1024;
 /// The maximum size of the author's part of a [`Marked`] Liquid text, in bytes.
 const MAX_MARKUP: usize = 512 * 1024;
-/// Filling in a value reads the word before it, which may be a URL. This is the maximum total of those reads, in bytes.
-const MAX_LOOKBACK: usize = 16 * 1024 * 1024;
 
 /// A text with expressions in it.
 #[derive(Debug)]
@@ -65,16 +66,25 @@ impl Template {
     /// # Errors
     /// As [`Expression::eval`]; all missing paths are named.
     pub fn render(&self, base: &Base, scope: &Scope<'_>) -> Result<String, Miss> {
+        self.render_within(base, scope, &Budget::default())
+    }
+
+    fn render_within(
+        &self,
+        base: &Base,
+        scope: &Scope<'_>,
+        budget: &Budget,
+    ) -> Result<String, Miss> {
         let pieces = match &self.content {
             Content::Pieces(pieces) => pieces,
-            Content::Liquid(program) => return join(&complete(program, base, scope)?),
+            Content::Liquid(program) => return join(&complete(program, base, scope, budget)?),
         };
         let mut text = String::new();
         let mut missing = Vec::new();
         for piece in pieces {
             match piece {
                 Piece::Text(piece) => text.push_str(piece),
-                Piece::Value(placeholder) => match placeholder.eval(base, scope) {
+                Piece::Value(placeholder) => match placeholder.eval(base, scope, budget) {
                     Ok(value) => text.push_str(&value.to_text()),
                     Err(Miss::Unknown(paths)) => missing.extend(paths),
                     Err(error) => return Err(error),
@@ -96,6 +106,22 @@ impl Template {
     /// # Errors
     /// As [`Template::render`].
     pub fn value(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
+        self.value_within(base, scope, &Budget::default())
+    }
+
+    /// As [`Template::value`], for one of the texts of a message.
+    pub(crate) fn value_within(
+        &self,
+        base: &Base,
+        scope: &Scope<'_>,
+        budget: &Budget,
+    ) -> Result<Value, Miss> {
+        let value = self.typed(base, scope, budget)?;
+        budget.spend(liquid::footprint(&value))?;
+        Ok(value)
+    }
+
+    fn typed(&self, base: &Base, scope: &Scope<'_>, budget: &Budget) -> Result<Value, Miss> {
         match &self.content {
             Content::Pieces(pieces) => {
                 let is_blank =
@@ -104,11 +130,11 @@ impl Template {
                 if let (Some(Piece::Value(only)), None) = (pieces.next(), pieces.next())
                     && only.json
                 {
-                    return only.value(base, scope);
+                    return only.value(base, scope, budget);
                 }
             }
             Content::Liquid(program) if program.prints_only_json() => {
-                let fragments = complete(program, base, scope)?;
+                let fragments = complete(program, base, scope, budget)?;
                 let mut values = fragments
                     .iter()
                     .filter(|part| matches!(part, Fragment::Value(_)));
@@ -121,7 +147,7 @@ impl Template {
             }
             Content::Liquid(_) => {}
         }
-        self.render(base, scope).map(Value::String)
+        self.render_within(base, scope, budget).map(Value::String)
     }
 
     /// Evaluates the expressions but keeps their values apart from the text, so that each can be escaped for the place
@@ -130,10 +156,10 @@ impl Template {
     /// # Errors
     /// An expression cannot be computed, or the result is too large.
     pub fn mark(&self, base: &Base, scope: &Scope<'_>) -> Result<Marked, String> {
-        self.mark_with(base, scope, &[])
+        self.mark_with(base, scope, &[], &Budget::default())
     }
 
-    /// As [`Template::mark`], with a text for each slot. That text counts as the author's own.
+    /// As [`Template::mark`], for a part of a message, with a text for each slot. That text counts as the author's own.
     ///
     /// # Errors
     /// As [`Template::mark`].
@@ -142,11 +168,12 @@ impl Template {
         base: &Base,
         scope: &Scope<'_>,
         slots: &[(&str, &str)],
+        budget: &Budget,
     ) -> Result<Marked, String> {
         let pieces = match &self.content {
             Content::Pieces(pieces) => pieces,
             Content::Liquid(program) => {
-                let rendered = program.render(base, scope, slots)?;
+                let rendered = program.render(base, scope, slots, budget)?;
                 check_sizes(&rendered.fragments)?;
                 if let Some(cause) = rendered
                     .flattened_by
@@ -158,6 +185,7 @@ impl Template {
                     ));
                 }
                 let mut marked = Marked::of(rendered.fragments);
+                marked.budget = budget.clone();
                 marked.missing = rendered.missing;
                 marked.empty = rendered.empty.into_iter().map(str::to_owned).collect();
                 return Ok(marked);
@@ -168,6 +196,7 @@ impl Template {
             Syntax::Liquid => MAX_MARKUP,
         };
         let mut marked = Marked::default();
+        marked.budget = budget.clone();
         let mut bytes = 0;
         for piece in pieces {
             match piece {
@@ -179,7 +208,7 @@ impl Template {
                         marked.push_text(text);
                         continue;
                     }
-                    let value = match placeholder.eval(base, scope) {
+                    let value = match placeholder.eval(base, scope, budget) {
                         Ok(value) => value.to_text(),
                         Err(Miss::Unknown(paths)) => {
                             marked.missing.extend(paths);
@@ -204,7 +233,7 @@ impl Template {
         Ok(marked)
     }
 
-    /// The text with every expression and tag as its own value, unevaluated.
+    /// The text with every expression and tag as its own value, unevaluated. It has a budget of its own.
     pub fn written(&self) -> Marked {
         match &self.content {
             Content::Liquid(program) => Marked::of(program.written.iter().cloned()),
@@ -217,13 +246,14 @@ impl Template {
 
     /// The values that the text would print.
     pub(crate) fn readings<'t>(&'t self, base: &'t Base, scope: &'t Scope<'t>) -> Vec<Reading<'t>> {
+        let budget = &Budget::default();
         if let Some(program) = self.program() {
             return program
-                .render(base, scope, &[])
+                .render(base, scope, &[], budget)
                 .map_or(Vec::new(), |rendered| rendered.readings);
         }
         let read = |placeholder: &'t Placeholder| {
-            let (tried, value) = placeholder.choose(base, scope);
+            let (tried, value) = placeholder.choose(base, scope, budget);
             Reading {
                 expressions: placeholder.expressions().take(tried).collect(),
                 value,
@@ -295,8 +325,15 @@ impl Template {
 }
 
 /// The output of a Liquid text, unless it prints a missing value.
-fn complete(program: &Program, base: &Base, scope: &Scope<'_>) -> Result<Vec<Fragment>, Miss> {
-    let rendered = program.render(base, scope, &[]).map_err(Miss::Error)?;
+fn complete(
+    program: &Program,
+    base: &Base,
+    scope: &Scope<'_>,
+    budget: &Budget,
+) -> Result<Vec<Fragment>, Miss> {
+    let rendered = program
+        .render(base, scope, &[], budget)
+        .map_err(Miss::Error)?;
     match rendered.missing.is_empty() {
         true => Ok(rendered.fragments),
         false => Err(Miss::Unknown(rendered.missing)),
@@ -312,29 +349,16 @@ fn join(fragments: &[Fragment]) -> Result<String, Miss> {
 }
 
 fn check_sizes(fragments: &[Fragment]) -> Result<(), String> {
-    let (mut markup, mut values, mut word, mut lookback) = (0, 0, 0, 0);
+    let (mut markup, mut values) = (0, 0);
     for fragment in fragments {
-        let text = fragment.text();
         match fragment {
-            Fragment::Text(_) => {
-                markup += text.len();
-                word = text
-                    .rfind([' ', '\n', '>'])
-                    .map_or(word + text.len(), |at| text.len() - at);
-            }
-            Fragment::Value(_) => {
-                values += text.len();
-                lookback += word;
-                word += text.len();
-            }
+            Fragment::Text(text) => markup += text.len(),
+            Fragment::Value(value) => values += value.text.len(),
         }
         for (bytes, limit) in [(markup, MAX_MARKUP), (values, MAX_VALUES)] {
             if bytes > limit {
                 return Err(too_large(limit));
             }
-        }
-        if lookback > MAX_LOOKBACK {
-            return Err("the text prints too many values without a space between them".to_owned());
         }
     }
     Ok(())

@@ -3,8 +3,10 @@
 //!
 //! A function panics when it does not; who feeds it (`libfuzzer/`, `tests/short.rs`) is not known here.
 
+mod email;
 mod token;
 
+pub use email::{email, render_email};
 pub use token::token;
 
 use bytes::Bytes;
@@ -33,10 +35,11 @@ use std::sync::Arc;
 pub type Target = fn(&[u8]);
 
 /// The targets, by the names of their files.
-pub const TARGETS: [(&str, Target); 10] = [
+pub const TARGETS: [(&str, Target); 11] = [
     ("language", language),
     ("expression", expression),
     ("template", template),
+    ("email", email),
     ("mapping", mapping),
     ("hook", hook),
     ("token", token),

@@ -1,6 +1,9 @@
 //! Every target for a moment, without libFuzzer: its seeds, and what slips of a finger make of them. The slips follow from a
 //! fixed number, so a failure comes again; the long runs are libFuzzer's, see `docs/testing.md`.
 
+#[cfg(target_os = "linux")]
+#[path = "short/rendering.rs"]
+mod rendering;
 #[path = "../../src/scale.rs"]
 mod scale;
 

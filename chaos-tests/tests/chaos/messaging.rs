@@ -9,6 +9,7 @@ mod email_opens;
 mod emails;
 mod pausing;
 mod relay_reuse;
+mod rendering;
 pub mod sending;
 mod smtp;
 mod template_formats;

@@ -4,7 +4,8 @@
 //! customer now, so correcting a template fixes every message that has not been sent yet.
 
 mod compose;
-mod entities;
+pub(super) mod entities;
+mod headers;
 mod inbox;
 pub mod links;
 pub mod notice;

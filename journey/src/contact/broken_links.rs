@@ -6,9 +6,9 @@ use crate::template::{OPEN, foreign, url};
 use std::collections::BTreeSet;
 
 /// The maximum number of links that are reported for one message.
-const REPORTED: usize = 10;
+pub(crate) const REPORTED: usize = 10;
 
-/// A URL that leads nowhere.
+/// A URL that leads nowhere, or may lead to the wrong place.
 #[derive(Debug)]
 pub struct BrokenLink {
     /// Names the URL.

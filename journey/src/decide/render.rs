@@ -13,7 +13,7 @@ use crate::limits;
 use crate::notes;
 use crate::outline::MOVE;
 use crate::signal::Signal;
-use crate::template::{Marked, Template};
+use crate::template::{Budget, Marked, Template};
 use crate::time::Time;
 use crate::value::{MAX_JSON_DEPTH, Value};
 use crate::wait;
@@ -182,7 +182,8 @@ fn render(
         .as_ref()
         .map_or(Ok(String::new()), |to| to.render(base, scope))?;
     let base = &*base_for(action, base, scope);
-    let mut body = fill(&action.body, base, scope)?;
+    let budget = &Budget::default();
+    let mut body = fill(&action.body, base, scope, budget)?;
     if action.kind.goes_to(Destination::Person) {
         task(&mut body, base, scope.now);
     }
@@ -190,8 +191,9 @@ fn render(
         && let (Body::Map(written), Value::Map(body)) = (&action.body, &mut body)
         && let Some(Body::Text(text)) = written.get("text")
     {
-        // Mail clients turn URLs in plain text into links, so values in them must be encoded.
-        let text = mark(text, base, scope)?.plain_text();
+        // Mail clients turn URLs in plain text into links, so values in them must be encoded. This repeats work that
+        // `budget` has already paid for.
+        let text = mark(text, base, scope, &Budget::default())?.plain_text()?;
         body.insert("text".to_owned(), Value::String(text));
     }
     // A template is rendered when the email is sent, so the action carries the round or the move for it.
@@ -243,8 +245,15 @@ fn task(body: &mut Value, base: &Base, now: Time) {
     body.insert("opened".to_owned(), Value::Timestamp(now));
 }
 
-fn mark(template: &Template, base: &Base, scope: &Scope<'_>) -> Result<Marked, Miss> {
-    let marked = template.mark(base, scope).map_err(Miss::Error)?;
+fn mark(
+    template: &Template,
+    base: &Base,
+    scope: &Scope<'_>,
+    budget: &Budget,
+) -> Result<Marked, Miss> {
+    let marked = template
+        .mark_with(base, scope, &[], budget)
+        .map_err(Miss::Error)?;
     if marked.missing.is_empty() {
         Ok(marked)
     } else {
@@ -252,24 +261,29 @@ fn mark(template: &Template, base: &Base, scope: &Scope<'_>) -> Result<Marked, M
     }
 }
 
-pub(super) fn fill(body: &Body, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
+pub(super) fn fill(
+    body: &Body,
+    base: &Base,
+    scope: &Scope<'_>,
+    budget: &Budget,
+) -> Result<Value, Miss> {
     Ok(match body {
         Body::Plain(value) => value.clone(),
-        Body::Text(template) => template.value(base, scope)?,
+        Body::Text(template) => template.value_within(base, scope, budget)?,
         Body::Html(template) => {
-            let marked = mark(template, base, scope)?;
-            Value::String(marked.fill_html(&marked.text).html)
+            let marked = mark(template, base, scope, budget)?;
+            Value::String(marked.fill_html(&marked.text)?.html)
         }
         Body::List(items) => Value::List(
             items
                 .iter()
-                .map(|i| fill(i, base, scope))
+                .map(|i| fill(i, base, scope, budget))
                 .collect::<Result<_, _>>()?,
         ),
         Body::Map(map) => {
             let pairs = map
                 .iter()
-                .map(|(name, part)| Ok((name.clone(), fill(part, base, scope)?)));
+                .map(|(name, part)| Ok((name.clone(), fill(part, base, scope, budget)?)));
             Value::Map(pairs.collect::<Result<_, Miss>>()?)
         }
     })

@@ -105,6 +105,22 @@ impl Expression {
         self.found.roots_alone.remove(name);
     }
 
+    /// Whether `+` puts a computed value after a text whose literal parts `is_wanted` accepts.
+    pub(crate) fn appends_value(&self, is_wanted: &dyn Fn(&str) -> bool) -> bool {
+        self.node.appends_value(is_wanted)
+    }
+
+    /// As [`Expression::eval`], with the steps that it took.
+    pub(crate) fn eval_counted(
+        &self,
+        base: &Base,
+        scope: &Scope<'_>,
+    ) -> (Result<Value, Miss>, usize) {
+        let mut eval = Eval::new(base, scope);
+        let result = eval.eval(&self.node).map(Cow::into_owned);
+        (result, (base.cost - eval.left) as usize)
+    }
+
     /// Evaluates with a text's variables, and deducts the cost from `budget`. An expression that fails only because an
     /// input is null, as `customer.name.trim()` does, is unknown.
     pub(crate) fn eval_embedded(

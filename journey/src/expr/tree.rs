@@ -51,6 +51,32 @@ impl Node {
         }
     }
 
+    /// Whether `+` puts a computed value after a text whose literal parts `is_wanted` accepts.
+    pub(super) fn appends_value(&self, is_wanted: &dyn Fn(&str) -> bool) -> bool {
+        let any = |nodes: &[Node]| nodes.iter().any(|node| node.appends_value(is_wanted));
+        match self {
+            Node::Binary(Op::Add, sides) => {
+                let is_value = matches!(sides[1], Node::Local | Node::Select(..))
+                    || sides[1].may_return(&|_| true);
+                (is_value && is_wanted(&sides[0].literal_text())) || any(&sides[..])
+            }
+            Node::If(parts) => any(&parts[1..]),
+            Node::Call(_, nodes) | Node::List(nodes) => any(nodes),
+            Node::Select(from, _) | Node::Index(from, _) => from.appends_value(is_wanted),
+            Node::Macro(each) => each.body.appends_value(is_wanted),
+            _ => false,
+        }
+    }
+
+    fn literal_text(&self) -> String {
+        match self {
+            Node::Literal(Value::String(text)) => text.clone(),
+            Node::Binary(Op::Add, sides) => sides.iter().map(Node::literal_text).collect(),
+            Node::If(parts) => parts[1..].iter().map(Node::literal_text).collect(),
+            _ => String::new(),
+        }
+    }
+
     /// What the author wrote for a value that was looked for, as far as it is a name.
     pub(super) fn written(&self) -> String {
         match self {

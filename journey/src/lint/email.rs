@@ -57,11 +57,18 @@ fn broken(email: &Action) -> Vec<BrokenLink> {
     let Body::Map(keys) = &email.body else {
         return Vec::new();
     };
-    match keys.get("html") {
+    let mut links = match keys.get("html") {
         Some(Body::Plain(Value::String(html))) => broken_links::find(html),
         Some(Body::Text(html) | Body::Html(html)) => broken_links::find(&html.written().text),
         _ => Vec::new(),
+    };
+    for part in ["html", "text"].into_iter().filter_map(|key| keys.get(key)) {
+        if let Body::Text(text) | Body::Html(text) = part {
+            let written = text.written();
+            links.extend(text.joined_links(&written, &written.text));
+        }
     }
+    links
 }
 
 fn doubt(to: &str) -> Option<&'static str> {

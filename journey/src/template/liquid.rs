@@ -20,6 +20,7 @@ pub use filters::amount;
 pub(super) use operand::{is_liquid_path, quoted_name};
 pub(super) use parse::{parse, relay_tag, resembles_tag_name, starts_with_tag_name};
 pub(super) use tree::Program;
+pub(super) use values::footprint;
 
 /// The maximum number of loop iterations in one text, and of numbers in a range.
 const MAX_ITERATIONS: usize = 10_000;
@@ -32,7 +33,9 @@ const MAX_TAGS: usize = 5_000;
 /// The work that rendering one text may take, in steps. See [`values::weight`].
 const MAX_STEPS: u64 = 1_000_000;
 /// The number of bytes that count as one step when they are read or copied.
-const BYTES_PER_STEP: usize = 32;
+pub(super) const BYTES_PER_STEP: usize = 32;
+/// A filter may briefly need this many times the size of its input, before its result is checked.
+const FILTER_GROWTH: usize = 16;
 
 /// A mistake in a text: its byte offset, and a message that follows "the text".
 pub(super) type Mistake = (usize, String);

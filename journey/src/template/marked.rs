@@ -4,7 +4,7 @@
 use super::html::{self, Attribute, Tag, Token};
 use super::liquid::Fragment;
 use super::printed::Printed;
-use super::{escape_html, url};
+use super::{Budget, OverBudget, escape_html, url};
 use crate::problem::short;
 use std::fmt::Write as _;
 
@@ -18,6 +18,8 @@ pub const CLOSE: char = '\u{FDD1}';
 const LINK_ATTRIBUTES: [&str; 6] = ["href", "xlink:href", "action", "formaction", "cite", "data"];
 /// Attributes that hold the URL of an image.
 const IMAGE_ATTRIBUTES: [&str; 3] = ["src", "background", "poster"];
+/// Filling in a value reads the URL before it about this many times.
+const URL_READS: usize = 4;
 
 /// The author's text with a marker in place of each value.
 #[derive(Clone, Debug, Default)]
@@ -28,6 +30,8 @@ pub struct Marked {
     pub missing: Vec<String>,
     /// The names whose values are null or blank and have no fallback.
     pub empty: Vec<String>,
+    /// The budget of the message that the text belongs to.
+    pub budget: Budget,
     values: Vec<Printed>,
 }
 
@@ -65,23 +69,41 @@ impl Marked {
         self.values.push(value.into());
     }
 
+    /// The value whose marker holds this index.
+    pub(super) fn value(&self, index: &str) -> Option<&Printed> {
+        self.values.get(index.parse::<usize>().ok()?)
+    }
+
     /// The whole text as plain text. Values in web addresses are encoded, and all others are left as they are.
-    pub fn plain_text(&self) -> String {
+    ///
+    /// # Errors
+    /// The message exceeds its budget.
+    pub fn plain_text(&self) -> Result<String, OverBudget> {
         self.fill_text(&self.text, |value| value.text.clone())
     }
 
     /// Fills in a URL that has this text's markers.
-    pub fn fill_url(&self, marked: &str) -> String {
-        self.url(marked, str::to_owned).0
+    ///
+    /// # Errors
+    /// The message exceeds its budget.
+    pub fn fill_url(&self, marked: &str) -> Result<String, OverBudget> {
+        Ok(self.url(marked, str::to_owned)?.0)
     }
 
     /// Fills in a part of this text with its values as they are.
-    pub fn fill_verbatim(&self, marked: &str) -> String {
-        self.fill(marked, |_, (value, _)| value.text.clone())
+    ///
+    /// # Errors
+    /// The message exceeds its budget.
+    pub fn fill_verbatim(&self, marked: &str) -> Result<String, OverBudget> {
+        self.fill(marked, |value| value.text.clone())
     }
 
     /// Fills in HTML that has this text's markers: the text itself, or HTML that was generated from it.
-    pub fn fill_html(&self, marked: &str) -> Filled {
+    ///
+    /// # Errors
+    /// The message exceeds its budget.
+    pub fn fill_html(&self, marked: &str) -> Result<Filled, OverBudget> {
+        self.budget.write(marked.len())?;
         let mut filled = Filled::default();
         filled.html.reserve(marked.len());
         let mut in_style = false;
@@ -100,52 +122,82 @@ impl Marked {
                     let value = value.in_html().replace("\r\n", "\n");
                     value.replace(['\r', '\n'], "<br>")
                 }),
-                Token::RawText(css) if in_style => self.fill(css, |_, (v, _)| escape_css(&v.text)),
+                Token::RawText(css) if in_style => self.fill(css, |v| escape_css(&v.text)),
                 Token::RawText(text) | Token::Comment(text) => {
-                    self.fill(text, |_, (value, _)| value.in_html())
+                    self.fill(text, |value| value.in_html())
                 }
                 Token::Tag(tag) => self.tag(tag, &mut filled.warnings),
             };
-            filled.html.push_str(&piece);
+            filled.html.push_str(&piece?);
         }
-        filled
+        Ok(filled)
     }
 
-    /// Replaces each marker by what `put` returns for it. `put` also gets the result so far.
-    fn fill(&self, marked: &str, mut put: impl FnMut(&str, Slot<'_>) -> String) -> String {
+    /// Replaces each marker by what `put` returns for it. `put` also gets the result so far. Markdown can repeat a marker,
+    /// so every use of a value is paid for.
+    fn fill_in_context(
+        &self,
+        marked: &str,
+        mut put: impl FnMut(&str, Slot<'_>) -> Result<String, OverBudget>,
+    ) -> Result<String, OverBudget> {
         let mut pieces = marked.split(OPEN);
         let mut text = pieces.next().unwrap_or_default().to_owned();
+        let unknown = Printed::default();
         for piece in pieces {
             let (index, after) = piece.split_once(CLOSE).unwrap_or(("", piece));
-            let value = index.parse().ok().and_then(|n: usize| self.values.get(n));
-            let value = put(&text, (value.unwrap_or(&Printed::default()), after));
-            text.push_str(&value);
+            let value = self.value(index).unwrap_or(&unknown);
+            let filled = put(&text, (value, after))?;
+            self.budget.write(filled.len().max(value.text.len()))?;
+            text.push_str(&filled);
             text.push_str(after);
         }
-        text
+        Ok(text)
     }
 
-    fn fill_text(&self, marked: &str, escape: impl Fn(&Printed) -> String) -> String {
-        self.fill(marked, |before, (value, after)| {
-            match url::trailing(before) {
+    fn fill(
+        &self,
+        marked: &str,
+        escape: impl Fn(&Printed) -> String,
+    ) -> Result<String, OverBudget> {
+        self.fill_in_context(marked, |_, (value, _)| Ok(escape(value)))
+    }
+
+    fn fill_text(
+        &self,
+        marked: &str,
+        escape: impl Fn(&Printed) -> String,
+    ) -> Result<String, OverBudget> {
+        self.fill_in_context(marked, |before, (value, after)| {
+            let word = url::last_word(before);
+            // A joined value looks back from each of its parts too.
+            let parts = value.parts.as_deref().unwrap_or_default();
+            self.budget
+                .spend(word.len() * URL_READS + parts.len() * value.text.len())?;
+            Ok(match url::in_word(word) {
                 Some(url) => escape(&value.in_url(&url, after).into()),
                 None => escape(value.bare_link().as_ref().unwrap_or(value)),
-            }
+            })
         })
     }
 
     /// The URL, and whether a value stands where its scheme is decided.
-    fn url(&self, marked: &str, escape: impl Fn(&str) -> String) -> (String, bool) {
+    fn url(
+        &self,
+        marked: &str,
+        escape: impl Fn(&str) -> String,
+    ) -> Result<(String, bool), OverBudget> {
         let mut chosen = false;
-        let url = self.fill(marked, |before, (value, after)| {
+        let url = self.fill_in_context(marked, |before, (value, after)| {
+            self.budget.spend(before.len() * URL_READS)?;
             chosen |= !before.contains([':', '/', '?', '#']);
-            escape(&value.in_url(before, after))
-        });
-        (url, chosen)
+            Ok(escape(&value.in_url(before, after)))
+        })?;
+        Ok((url, chosen))
     }
 
-    fn tag(&self, tag: &Tag<'_>, warnings: &mut Vec<String>) -> String {
-        let name = self.fill(&tag.name, |_, _| String::new());
+    fn tag(&self, tag: &Tag<'_>, warnings: &mut Vec<String>) -> Result<String, OverBudget> {
+        let earlier = warnings.len();
+        let name = self.fill(&tag.name, |_| String::new())?;
         let mut misplaced = name != tag.name;
         let mut rewritten = tag.rewrite(|attribute| {
             if attribute.name.contains(OPEN) {
@@ -153,16 +205,22 @@ impl Marked {
                 return Some(String::new());
             }
             let has_value = attribute.value.contains(OPEN);
-            has_value.then(|| self.attribute(&name, attribute, warnings))
+            has_value
+                .then(|| self.attribute(&name, attribute, warnings))?
+                .ok()
         });
         if misplaced {
             let start = 1 + usize::from(tag.closing);
             rewritten.replace_range(start..start + tag.name.len(), &name);
             warnings.push(format!(
-                "a value in the tag <{name}> was left out: values can only be used in text and in the values of attributes"
+                "a value in the tag <{}> was left out: values can only be used in text and in the values of attributes",
+                short(&name)
             ));
         }
-        rewritten
+        // This also fails if an attribute went over the budget.
+        self.budget
+            .write(warnings[earlier..].iter().map(String::len).sum())?;
+        Ok(rewritten)
     }
 
     /// The attribute with its values filled in; empty if it must be left out.
@@ -171,33 +229,32 @@ impl Marked {
         tag: &str,
         attribute: &Attribute<'_>,
         warnings: &mut Vec<String>,
-    ) -> String {
+    ) -> Result<String, OverBudget> {
         let name = attribute.name.as_str();
         let marked = attribute.value.replace('"', "&quot;");
         let image = IMAGE_ATTRIBUTES.contains(&name);
         let value = if image || LINK_ATTRIBUTES.contains(&name) {
-            let (url, chosen) = self.url(&marked, escape_html);
+            let (url, chosen) = self.url(&marked, escape_html)?;
             if !url::is_allowed(&url, chosen, image) {
                 warnings.push(format!(
                     "the URL {:?} was left out: a URL that is built from values must start with https:, http:, mailto:, tel: or sms:",
-                    short(&self.fill_verbatim(attribute.value))
+                    short(&self.fill_verbatim(attribute.value)?)
                 ));
-                return String::new();
+                return Ok(String::new());
             }
             url
         } else if name.starts_with("on") || name == "srcdoc" {
             warnings.push(format!(
-                "`{name}` of <{tag}> was left out: values cannot be used in scripts"
+                "`{name}` of <{}> was left out: values cannot be used in scripts",
+                short(tag)
             ));
-            return String::new();
+            return Ok(String::new());
         } else if name == "style" {
-            self.fill(&marked, |_, (value, _)| {
-                escape_html(&escape_css(&value.text))
-            })
+            self.fill(&marked, |value| escape_html(&escape_css(&value.text)))?
         } else {
-            self.fill(&marked, |_, (value, _)| value.in_html())
+            self.fill(&marked, |value| value.in_html())?
         };
-        format!("{name}=\"{value}\"")
+        Ok(format!("{name}=\"{value}\""))
     }
 }
 

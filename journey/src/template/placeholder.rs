@@ -1,5 +1,7 @@
 //! The content of one `{{ … }}`: an expression, optionally followed by fallbacks (`| default: "there"`) and by `| json`.
 
+use super::Budget;
+use super::liquid::BYTES_PER_STEP;
 use crate::expr::{Base, Expression, Miss, Scope};
 use crate::value::Value;
 
@@ -43,8 +45,8 @@ impl Placeholder {
     }
 
     /// The value as part of a text, where `| json` gives its JSON form.
-    pub fn eval(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
-        let value = self.value(base, scope)?;
+    pub fn eval(&self, base: &Base, scope: &Scope<'_>, budget: &Budget) -> Result<Value, Miss> {
+        let value = self.value(base, scope, budget)?;
         Ok(if self.json {
             Value::String(value.to_json())
         } else {
@@ -53,15 +55,26 @@ impl Placeholder {
     }
 
     /// The first value that is set and not blank, or else that of the last fallback.
-    pub fn value(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
-        self.choose(base, scope).1
+    pub fn value(&self, base: &Base, scope: &Scope<'_>, budget: &Budget) -> Result<Value, Miss> {
+        self.choose(base, scope, budget).1
     }
 
     /// The number of expressions that are evaluated to find the value, and that value.
-    pub fn choose(&self, base: &Base, scope: &Scope<'_>) -> (usize, Result<Value, Miss>) {
+    pub fn choose(
+        &self,
+        base: &Base,
+        scope: &Scope<'_>,
+        budget: &Budget,
+    ) -> (usize, Result<Value, Miss>) {
+        let eval = |expression: &Expression| -> Result<Value, Miss> {
+            budget.spend(BYTES_PER_STEP)?;
+            let (result, steps) = expression.eval_counted(base, scope);
+            budget.spend(steps * BYTES_PER_STEP)?;
+            result
+        };
         let mut current = &self.first;
         for (tried, fallback) in (1..).zip(&self.fallbacks) {
-            match current.eval(base, scope) {
+            match eval(current) {
                 Ok(value) if !is_blank(&value) => return (tried, Ok(value)),
                 Err(error @ Miss::Error(_)) if !fails_on_null(current, base, scope) => {
                     return (tried, Err(error));
@@ -69,7 +82,7 @@ impl Placeholder {
                 Ok(_) | Err(_) => current = fallback,
             }
         }
-        (self.fallbacks.len() + 1, current.eval(base, scope))
+        (self.fallbacks.len() + 1, eval(current))
     }
 
     pub fn expressions(&self) -> impl Iterator<Item = &Expression> {

@@ -100,7 +100,7 @@ impl Printed {
             let after = parts.get(at + 1).map_or("", Fragment::text);
             let encoded = match part {
                 Fragment::Text(_) => None,
-                Fragment::Value(value) => url::trailing(&text)
+                Fragment::Value(value) => url::in_word(url::last_word(&text))
                     .filter(|url| value.is_component || ends_in_authority(url))
                     .map(|url| value.in_url(&url, after)),
             };

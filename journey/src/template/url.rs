@@ -97,10 +97,15 @@ fn continues_host(after: &str) -> bool {
     rest.starts_with(char::is_alphanumeric)
 }
 
-/// The web address at the end of a text, if mail clients would find one there.
-pub(super) fn trailing(text: &str) -> Option<String> {
-    let in_url = |c: char| c.is_alphanumeric() || (c.is_ascii_graphic() && !"<>\"".contains(c));
-    let word = text.rsplit(|c| !in_url(c)).next().unwrap_or_default();
+/// The characters at the end of a text that may belong to a URL.
+pub(super) fn last_word(text: &str) -> &str {
+    let in_url =
+        |c: char| c.is_alphanumeric() || (c.is_ascii_graphic() && !matches!(c, '<' | '>' | '"'));
+    text.rsplit(|c| !in_url(c)).next().unwrap_or_default()
+}
+
+/// The web address in a text's [`last_word`], if mail clients would find one there.
+pub(super) fn in_word(word: &str) -> Option<String> {
     let lower = word.to_ascii_lowercase();
     let starts = ["https://", "http://"].map(|scheme| lower.find(scheme));
     match starts.into_iter().flatten().min() {

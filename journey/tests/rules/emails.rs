@@ -154,3 +154,39 @@ fn of_concurrent_runs_only_the_sender_moves() {
     );
     assert_eq!(moved(&world), ["j//2"]);
 }
+
+#[test]
+fn a_link_that_is_joined_with_plus_gets_a_warning() {
+    for (html, warns) in [
+        (
+            r#"<a href="{{ 'https://a.test/?q=' + customer.v }}">"#,
+            true,
+        ),
+        (
+            r#"<img src="{{ customer.site + customer.v | strip }}">"#,
+            true,
+        ),
+        (
+            "{% assign u = customer.site + '?q=' + string(customer.v) %}{{ u }}",
+            true,
+        ),
+        ("{{ true ? 'tel:' + customer.v : '' }}", true),
+        (
+            r#"<a href="{{ 'https://a.test/?q=' | append: customer.v }}">"#,
+            false,
+        ),
+        (r#"<a href="{{ customer.site + '?q=1' }}">"#, false),
+        (
+            r#"<a href="https://a.test/?q={{ customer.a + customer.b }}">"#,
+            false,
+        ),
+        ("{{ 'See https://a.test/ soon, ' + customer.name }}", false),
+    ] {
+        let text = journey(&format!(
+            "subject: Hi\n          html: |-\n            {html}"
+        ));
+        let warnings = Journey::compile(&text, &Known::default()).unwrap().warnings;
+        let found = warnings.iter().any(|w| w.message.contains("with `+`"));
+        assert_eq!(found, warns, "{html}");
+    }
+}

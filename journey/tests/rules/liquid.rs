@@ -222,7 +222,11 @@ fn values_stay_text_and_are_encoded_once() {
     "#;
     for (text, expected) in rows(table) {
         let marked = with_scope(ANN, |scope| parse(&text).mark(&Base::default(), scope)).unwrap();
-        assert_eq!(marked.fill_html(&marked.text).html, expected, "{text}");
+        assert_eq!(
+            marked.fill_html(&marked.text).unwrap().html,
+            expected,
+            "{text}"
+        );
     }
 }
 
@@ -307,5 +311,8 @@ fn a_link_built_in_a_loop_keeps_its_parameters() {
     );
     let marked = with_scope(ANN, |scope| text.mark(&Base::default(), scope)).unwrap();
     let query = "&n=Ann%20Lee".repeat(100);
-    assert_eq!(marked.plain_text(), format!("https://a.org/?a=1{query}"));
+    assert_eq!(
+        marked.plain_text().unwrap(),
+        format!("https://a.org/?a=1{query}")
+    );
 }

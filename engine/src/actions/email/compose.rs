@@ -1,22 +1,22 @@
 //! From an action to a message. Users' values stay text, in headers and in HTML.
 
+use super::headers::{address_header, header, subject_header};
 use super::links::{self, Links};
 use super::relay::Relay;
 use super::template::{Library, Recipient, Source, fallback_advice, link_warnings};
 use lettre::Message;
 use lettre::address::{Address, Envelope};
-use lettre::message::header::{self, HeaderName, HeaderValue};
-use lettre::message::{Mailbox, Mailboxes, MultiPart, SinglePart};
+use lettre::message::header;
+use lettre::message::{Mailbox, MultiPart, SinglePart};
 use sha2::{Digest, Sha256};
 use sojourn_journey::event::Action;
 use sojourn_journey::execution::ROUND;
 use sojourn_journey::outline::MOVE;
+use sojourn_journey::template::Budget;
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
-/// The longest address that is written on one line. RFC 5322 allows 998 characters, including the header's name.
-const ADDRESS_LINE: usize = 900;
 /// Gmail shows about this many bytes of HTML, and hides the rest behind a link.
 const CLIPPED_BYTES: usize = 102_000;
 
@@ -134,6 +134,7 @@ impl EmailAction {
         &self,
         templates: &Library,
         to: Option<Recipient<'_>>,
+        budget: &Budget,
     ) -> Result<Content, String> {
         let Some(name) = &self.template else {
             return Ok(Content {
@@ -161,7 +162,7 @@ impl EmailAction {
             let Source::Template(template) = templates.parsed(saved)? else {
                 return Err("this is a layout, which cannot be sent by itself".to_owned());
             };
-            let content = templates.render(name, &template, &to)?;
+            let content = templates.render(name, &template, &to, budget)?;
             content.check().map(|()| content)
         };
         let content = fill().map_err(|error: String| format!("template `{name}`: {error}"))?;
@@ -183,7 +184,8 @@ impl EmailAction {
         to: Option<Recipient<'_>>,
         links: Option<&Links<'_>>,
     ) -> Result<(v1::Email, Vec<String>), String> {
-        let content = self.content(templates, to)?;
+        let budget = &Budget::default();
+        let content = self.content(templates, to, budget)?;
         let header = Header {
             from: Some(relay.from().clone()),
             to: Some(self.to),
@@ -192,7 +194,7 @@ impl EmailAction {
         };
         let omitted = content.omitted.clone();
         let tracking = links.filter(|links| links.tracking);
-        Ok((content.into_email(header, tracking), omitted))
+        Ok((content.into_email(header, tracking, budget)?, omitted))
     }
 }
 
@@ -235,7 +237,12 @@ impl Content {
     }
 
     /// The message as its reader sees it. With `tracking`, clicks and opens are counted.
-    pub fn into_email(self, header: Header, tracking: Option<&Links<'_>>) -> v1::Email {
+    pub fn into_email(
+        self,
+        header: Header,
+        tracking: Option<&Links<'_>>,
+        budget: &Budget,
+    ) -> Result<v1::Email, String> {
         // Without a URL, readers unsubscribe by writing to the sender.
         let unsubscribe = header.unsubscribe.clone().unwrap_or_else(|| {
             let from = header.from.as_ref().map(|from| from.email.to_string());
@@ -249,18 +256,22 @@ impl Content {
                 Sender::Mailbox(mailbox) => mailbox.to_string(),
             },
         };
-        v1::Email {
+        let text = self
+            .text
+            .map(|text| links::finish_text(text, &unsubscribe, budget));
+        let html = self
+            .html
+            .map(|html| links::finish_html(&html, &unsubscribe, tracking, budget));
+        Ok(v1::Email {
             from,
             to: show(header.to),
             reply_to: show(header.reply_to.or(self.reply_to)),
             subject: one_line(&self.subject),
             preheader: self.preheader,
-            text: self.text.map(|t| links::finish_text(&t, &unsubscribe)),
-            html: self
-                .html
-                .map(|html| links::finish_html(&html, &unsubscribe, tracking)),
+            text: text.transpose()?,
+            html: html.transpose()?,
             unsubscribe_url: header.unsubscribe.unwrap_or_default(),
-        }
+        })
     }
 }
 
@@ -281,7 +292,7 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
         // The builder parses this header again and would refuse `_` in its domain, so the sender is filled in afterwards.
         .raw_header(header("From", "sender@invalid"))
         .raw_header(address_header::<header::To>(to))
-        .subject(email.subject)
+        .raw_header(subject_header(&email.subject))
         .date_now()
         // RFC 3834: no automatic replies.
         .raw_header(header("Auto-Submitted", "auto-generated"));
@@ -310,25 +321,6 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
     let from = address_header::<header::From>(from);
     built.headers_mut().insert_raw(from);
     Ok(built)
-}
-
-/// A header with one address. lettre writes an ASCII name with punctuation in base64, which some clients decode before they
-/// split the header at commas, so such a name is quoted here.
-fn address_header<H: header::Header + From<Mailboxes>>(mailbox: Mailbox) -> HeaderValue {
-    let written = mailbox.to_string();
-    let is_printable = written.bytes().all(|byte| (b' '..=b'~').contains(&byte));
-    if written.starts_with('"')
-        && is_printable
-        && !written.contains("=?")
-        && written.len() <= ADDRESS_LINE
-    {
-        return HeaderValue::dangerous_new_pre_encoded(H::name(), written.clone(), written);
-    }
-    H::from(Mailboxes::from(mailbox)).display()
-}
-
-fn header(name: &'static str, value: &str) -> HeaderValue {
-    HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
 }
 
 /// Parses exactly one address, with an optional display name that need not be quoted: `Smith, Ann <ann@example.org>`.
@@ -435,7 +427,9 @@ mod tests {
                 to: Some(mailbox.clone()),
                 ..Header::default()
             };
-            let email = Content::default().into_email(addresses, None);
+            let email = Content::default()
+                .into_email(addresses, None, &Budget::default())
+                .expect(written);
             let message = encode(email, "id", &mailbox.email).expect(written);
             let recipients: Vec<_> = message
                 .envelope()

@@ -12,10 +12,10 @@ pub(super) fn decode(text: &str) -> String {
     let mut pieces = text.split('&');
     let mut decoded = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
-        match numeric(piece).or_else(|| named(piece)) {
+        match reference(piece) {
             Some((characters, rest)) => {
                 decoded.push_str(&characters);
-                decoded.push_str(rest.strip_prefix(';').unwrap_or(rest));
+                decoded.push_str(rest);
             }
             None => {
                 decoded.push('&');
@@ -26,7 +26,13 @@ pub(super) fn decode(text: &str) -> String {
     decoded
 }
 
-/// The reference at the start of `text`, which follows an `&`, and the text after its digits.
+/// The reference at the start of `text`, which follows an `&`, and the text after it.
+pub(in crate::actions) fn reference(text: &str) -> Option<(String, &str)> {
+    let (characters, rest) = numeric(text).or_else(|| named(text))?;
+    Some((characters, rest.strip_prefix(';').unwrap_or(rest)))
+}
+
+/// A numeric reference, and the text after its digits.
 fn numeric(text: &str) -> Option<(String, &str)> {
     let text = text.strip_prefix('#')?;
     let (text, radix) = match text.strip_prefix(['x', 'X']) {

@@ -10,7 +10,7 @@ use sojourn_journey::contact::reader::Reader;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::template::html::{self, Token};
-use sojourn_journey::template::{escape_html, url};
+use sojourn_journey::template::{Budget, OverBudget, escape_html, url};
 use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
 use std::collections::BTreeMap;
@@ -189,16 +189,30 @@ fn preferences(unsubscribe: &str) -> String {
 }
 
 /// The text part with its unsubscribe and preference links. Its other links are never tracked.
-pub(super) fn finish_text(text: &str, unsubscribe: &str) -> String {
-    text.replace(&format!("({UNSUBSCRIBE})"), &format!("({unsubscribe})"))
-        .replace(
-            &format!("({PREFERENCES})"),
-            &format!("({})", preferences(unsubscribe)),
-        )
+pub(super) fn finish_text(
+    mut text: String,
+    unsubscribe: &str,
+    budget: &Budget,
+) -> Result<String, OverBudget> {
+    budget.write(text.len())?;
+    for (name, url) in [
+        (UNSUBSCRIBE, unsubscribe),
+        (PREFERENCES, &preferences(unsubscribe)),
+    ] {
+        let placeholder = format!("({name})");
+        budget.write(text.matches(&placeholder).count().saturating_mul(url.len()))?;
+        text = text.replace(&placeholder, &format!("({url})"));
+    }
+    Ok(text)
 }
 
 /// The HTML part with its unsubscribe link and, with `tracking`, tracked links and the image that reports an open.
-pub(super) fn finish_html(html: &str, unsubscribe: &str, tracking: Option<&Links<'_>>) -> String {
+pub(super) fn finish_html(
+    html: &str,
+    unsubscribe: &str,
+    tracking: Option<&Links<'_>>,
+    budget: &Budget,
+) -> Result<String, OverBudget> {
     let replacement = |element: &str, href: &str| {
         let href = decode(href);
         let href = href.trim();
@@ -230,10 +244,14 @@ pub(super) fn finish_html(html: &str, unsubscribe: &str, tracking: Option<&Links
         }
         finished.push_str(&tag.rewrite(|attribute| {
             let href = (attribute.name == "href").then_some(attribute.value)?;
-            let href = replacement(&tag.name, href)?;
-            Some(format!("href=\"{}\"", escape_html(&href)))
+            budget.spend(href.len()).ok()?;
+            let href = escape_html(&replacement(&tag.name, href)?);
+            budget.write(href.len()).ok()?;
+            Some(format!("href=\"{href}\""))
         }));
     }
+    // This also fails if a link went over the budget.
+    budget.write(html.len())?;
     if let Some(links) = tracking {
         let pixel = format!(
             "<img src=\"{}\" width=\"1\" height=\"1\" alt=\"\">",
@@ -241,7 +259,7 @@ pub(super) fn finish_html(html: &str, unsubscribe: &str, tracking: Option<&Links
         );
         finished.insert_str(body_end.unwrap_or(finished.len()), &pixel);
     }
-    finished
+    Ok(finished)
 }
 
 /// A warning if the HTML has a link without a URL, which is what remains of a link whose value was refused.
@@ -412,7 +430,7 @@ mod tests {
                 "https://a.test/",
             ),
         ] {
-            let html = finish_html(tag, "", Some(&links()));
+            let html = finish_html(tag, "", Some(&links()), &Budget::default()).unwrap();
             let destination = first(LinkKind::Clicked, &html).map(|link| link.destination());
             assert_eq!(destination.as_deref(), Some(expected), "{tag}");
         }
@@ -422,7 +440,13 @@ mod tests {
     fn only_web_links_are_tracked() {
         let html = "<link href=\"https://a.test/s.css\"><body><a href='mailto:x@y'>b</a>\
                     <a data-href=\"https://a.test/\" href=\"tel:+1\">href=\"https://a.test/\"</a>";
-        let finished = finish_html(&format!("{html}</BODY>"), "", Some(&links()));
+        let finished = finish_html(
+            &format!("{html}</BODY>"),
+            "",
+            Some(&links()),
+            &Budget::default(),
+        )
+        .unwrap();
         let pixel = finished.strip_prefix(html).expect(&finished);
         assert!(pixel.starts_with("<img ") && pixel.ends_with("</BODY>"));
         assert!(first(LinkKind::Opened, pixel).is_some_and(|link| link.sent_at().is_some()));
@@ -431,12 +455,29 @@ mod tests {
     #[test]
     fn only_the_unsubscribe_link_carries_the_recipient() {
         let html = "<a href='unsubscribe:'>no more</a><a href='https://a.test/'>a</a>";
-        let html = finish_html(html, &links().unsubscribe(), Some(&links()));
+        let html = finish_html(
+            html,
+            &links().unsubscribe(),
+            Some(&links()),
+            &Budget::default(),
+        )
+        .unwrap();
         let to = |kind| first(kind, &html).expect("a link").about.remove("to");
         let ann = Value::String("ann@example.org".into());
         assert_eq!(to(LinkKind::Unsubscribe), Some(ann));
         assert_eq!((to(LinkKind::Clicked), to(LinkKind::Opened)), (None, None));
-        assert_eq!(finish_text("no more (unsubscribe:)", "u"), "no more (u)");
+        assert_eq!(
+            finish_text("no more (unsubscribe:)".into(), "u", &Budget::default()).unwrap(),
+            "no more (u)"
+        );
+    }
+
+    #[test]
+    fn rewritten_links_count_against_the_budget() {
+        let url = "u".repeat(100_000);
+        let text = "<a href='unsubscribe:'>(preferences:)".repeat(1_000);
+        assert!(finish_html(&text, &url, None, &Budget::default()).is_err());
+        assert!(finish_text(text, &url, &Budget::default()).is_err());
     }
 
     #[test]

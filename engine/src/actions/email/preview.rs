@@ -4,13 +4,13 @@
 use super::Relay;
 use super::compose::{self, Content, EmailAction, Header, mailbox};
 use super::inbox;
-use super::links::PREVIEW_PATH;
-use super::template::{Library, Recipient, Source, distinct, outdated};
+use super::links::{Links, MailLink, PREVIEW_PATH};
+use super::template::{Language, Layout, Library, Recipient, Source, Template, distinct, outdated};
 use sojourn_journey::contact::message::has_unsubscribe_link;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::event::{Action, Event, EventKind};
 use sojourn_journey::execution::{Execution, ROUND};
-use sojourn_journey::template::Syntax;
+use sojourn_journey::template::{Budget, Syntax};
 use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
@@ -56,15 +56,12 @@ pub fn render(
             (name, Source::read(text, templates.syntax_for(name, text)))
         }
     };
-    let rendered = source.and_then(|source| Ok((fill(templates, name, &source, &to)?, source)));
+    let budget = &Budget::default();
+    let rendered =
+        source.and_then(|source| Ok((fill(templates, name, &source, &to, budget)?, source)));
     let (content, source) = match rendered {
         Ok(rendered) => rendered,
-        Err(error) => {
-            return v1::PreviewTemplateResponse {
-                error,
-                ..Default::default()
-            };
-        }
+        Err(error) => return failed(error),
     };
     let mut warnings = distinct(content.warnings().into_iter().chain(source.warnings()));
     warnings.extend(saved.and_then(|saved| outdated(saved)).map(str::to_owned));
@@ -76,12 +73,25 @@ pub fn render(
         reply_to: None,
         unsubscribe: public_url.map(|url| format!("{url}{PREVIEW_PATH}")),
     };
+    let error = content.check().err().unwrap_or_default();
+    let missing = content.missing.clone();
+    let email = match content.into_email(header, None, budget) {
+        Ok(email) => email,
+        Err(error) => return failed(error),
+    };
     v1::PreviewTemplateResponse {
-        error: content.check().err().unwrap_or_default(),
-        missing: content.missing.clone(),
-        email: Some(content.into_email(header, None)),
+        error,
+        missing,
+        email: Some(email),
         warnings,
         template: saved.map(|saved| saved.journey.clone()).unwrap_or_default(),
+        ..Default::default()
+    }
+}
+
+fn failed(error: String) -> v1::PreviewTemplateResponse {
+    v1::PreviewTemplateResponse {
+        error,
         ..Default::default()
     }
 }
@@ -91,14 +101,20 @@ fn fill(
     name: &str,
     source: &Source,
     to: &Recipient<'_>,
+    budget: &Budget,
 ) -> Result<Content, String> {
     match source {
-        Source::Template(template) => templates.render(name, template, to),
+        Source::Template(template) => templates.render(name, template, to, budget),
         Source::Layout(layout) => {
             let Source::Template(sample) = Source::read(SAMPLE, Syntax::Liquid)? else {
                 unreachable!("the sample has a subject");
             };
-            sample.fill(Some(layout), &templates.language(name, &sample, to), to)
+            sample.fill(
+                Some(layout),
+                &templates.language(name, &sample, to),
+                to,
+                budget,
+            )
         }
     }
 }
@@ -150,10 +166,47 @@ pub fn rehearse(
     templates: &Library,
     to: Recipient<'_>,
 ) -> Result<(String, Vec<String>), String> {
-    let content = EmailAction::read(action)?.content(templates, Some(to))?;
+    let budget = &Budget::default();
+    let content = EmailAction::read(action)?.content(templates, Some(to), budget)?;
     let warnings = content.warnings();
-    let email = content.into_email(Header::default(), None);
+    let email = content.into_email(Header::default(), None, budget)?;
     Ok((email.subject, warnings))
+}
+
+/// Takes a template through every step of sending, with sample addresses and tracked links, and returns the MIME message.
+/// The fuzzer calls this.
+///
+/// # Errors
+/// The template cannot be rendered or encoded.
+pub fn encode_sample(
+    template: &Template,
+    layout: Option<&Layout>,
+    to: &Recipient<'_>,
+) -> Result<Vec<u8>, String> {
+    let links = Links {
+        url: "https://sojourn.example",
+        cluster_key: b"sample",
+        tracking: true,
+        link: MailLink {
+            workspace: "default".to_owned(),
+            customer: to.customer.key.clone(),
+            key: String::new(),
+            about: BTreeMap::new(),
+            url: String::new(),
+            provenance: None,
+        },
+    };
+    let address = mailbox("to", "sample@example.org")?;
+    let header = Header {
+        from: Some(address.clone()),
+        to: Some(address.clone()),
+        reply_to: None,
+        unsubscribe: Some(links.unsubscribe()),
+    };
+    let budget = &Budget::default();
+    let content = template.fill(layout, &Language::Declared("en".to_owned()), to, budget)?;
+    let email = content.into_email(header, Some(&links), budget)?;
+    Ok(compose::encode(email, "sample", &address.email)?.formatted())
 }
 
 /// A sample execution without variables, for a customer who is in no journey.

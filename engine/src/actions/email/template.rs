@@ -17,6 +17,7 @@ mod layout;
 mod layout_tests;
 mod library;
 mod markdown;
+mod markdown_cost;
 mod plain_text;
 mod recipient;
 mod sender;
@@ -38,7 +39,7 @@ use markdown::Format;
 use sender::Addresses;
 use sojourn_journey::contact::broken_links;
 use sojourn_journey::expr::{Base, Scope};
-use sojourn_journey::template::{self, CLOSE, Marked, OPEN};
+use sojourn_journey::template::{self, Budget, CLOSE, Marked, OPEN};
 
 /// A parsed template.
 #[derive(Debug)]
@@ -93,7 +94,11 @@ impl Template {
 
     fn unfilled_html(&self) -> String {
         let (marked, colour) = (self.body.written(), self.colour.unwrap_or_default());
-        let html = self.format.render(&marked, &marked.text, colour).html;
+        let html = self
+            .format
+            .render(&marked, &marked.text, colour)
+            .unwrap_or_default()
+            .html;
         match self.format == Format::Document {
             true => html,
             false => layout::bare(&html, Style::default()),
@@ -103,12 +108,13 @@ impl Template {
     /// Renders the template. Content with [`Content::missing`] values can be shown, but must not be sent.
     ///
     /// # Errors
-    /// An expression cannot be computed, or an address is not valid.
+    /// An expression cannot be computed, an address is not valid, or the message exceeds its budget.
     pub(super) fn fill(
         &self,
         layout: Option<&Layout>,
         language: &Language,
         to: &Recipient<'_>,
+        budget: &Budget,
     ) -> Result<Content, String> {
         let base = match to.is_staff {
             true => to.base.clone().for_staff(),
@@ -121,6 +127,7 @@ impl Template {
                 _ => base,
             },
             scope: to.scope(),
+            budget,
             missing: Vec::new(),
             empty: Vec::new(),
             omitted: Vec::new(),
@@ -131,7 +138,7 @@ impl Template {
             None => String::new(),
         };
         let mut html = self.document(layout, language, &mut values)?;
-        let text = plain_text::from_html(&html);
+        let text = plain_text::from_html(&html, budget)?;
         if !preheader.is_empty() {
             layout::add_preheader(&mut html, &preheader);
         }
@@ -184,7 +191,7 @@ impl Template {
             right_to_left: tag.is_some_and(language::is_right_to_left),
         };
         let marked = values.mark(&self.body)?;
-        let content = self.format.render(&marked, &marked.text, style.colour);
+        let content = self.format.render(&marked, &marked.text, style.colour)?;
         values.omitted.extend(content.warnings);
         let mut html = match layout {
             Some(layout) => layout.wrap(&content.html, style, values)?,
@@ -202,6 +209,7 @@ impl Template {
 struct Values<'a> {
     base: Base,
     scope: Scope<'a>,
+    budget: &'a Budget,
     missing: Vec<String>,
     empty: Vec<String>,
     omitted: Vec<String>,
@@ -217,7 +225,7 @@ impl Values<'_> {
         part: &template::Template,
         names: &[(&str, &str)],
     ) -> Result<Marked, String> {
-        let marked = part.mark_with(&self.base, &self.scope, names)?;
+        let marked = part.mark_with(&self.base, &self.scope, names, self.budget)?;
         self.missing.extend_from_slice(&marked.missing);
         self.empty.extend_from_slice(&marked.empty);
         Ok(marked)
@@ -225,7 +233,7 @@ impl Values<'_> {
 
     fn verbatim(&mut self, part: &template::Template) -> Result<String, String> {
         let marked = self.mark(part)?;
-        Ok(marked.fill_verbatim(&marked.text))
+        Ok(marked.fill_verbatim(&marked.text)?)
     }
 }
 
@@ -233,16 +241,18 @@ impl Values<'_> {
 fn markers(marked: &Marked) -> impl Iterator<Item = (&str, String)> {
     marked.text.split_inclusive(CLOSE).filter_map(|piece| {
         let marker = &piece[piece.rfind(OPEN)?..];
-        Some((marker, marked.fill_verbatim(marker)))
+        Some((marker, marked.fill_verbatim(marker).ok()?))
     })
 }
 
 /// Warnings about the links and images that cannot work.
 pub(super) fn link_warnings(html: &str) -> Vec<String> {
     let broken = broken_links::find(html).into_iter();
-    broken
-        .map(|link| format!("{}: {}", link.problem, link.remedy))
-        .collect()
+    broken.map(link_warning).collect()
+}
+
+fn link_warning(link: broken_links::BrokenLink) -> String {
+    format!("{}: {}", link.problem, link.remedy)
 }
 
 /// The error for a template whose layout is not saved.

@@ -68,7 +68,14 @@ impl Deciding<'_> {
             return None;
         };
         let outcomes = keys.get(OUTCOMES);
-        let outcomes = outcomes.map(|list| fill(list, &versions.new.base, &self.scope(None)));
+        let outcomes = outcomes.map(|list| {
+            fill(
+                list,
+                &versions.new.base,
+                &self.scope(None),
+                &Default::default(),
+            )
+        });
         let outcomes = outcomes.transpose().ok()?;
         if body.remove(OUTCOMES) == outcomes {
             return None;

@@ -4,7 +4,7 @@
 use super::filters::{self, Arguments};
 use super::render::Renderer;
 use super::tree::{Call, Operand, Path, Pipeline, Step};
-use super::{BYTES_PER_STEP, MAX_ITERATIONS, values};
+use super::{BYTES_PER_STEP, FILTER_GROWTH, MAX_ITERATIONS, values};
 use crate::expr::Miss;
 use crate::expr::embedded::{descend, member};
 use crate::problem::short;
@@ -27,6 +27,17 @@ impl Fragment {
     pub fn text(&self) -> &str {
         let (Fragment::Text(text) | Fragment::Value(Printed { text, .. })) = self;
         text
+    }
+
+    /// The bytes that the fragment holds besides its text.
+    pub(super) fn overhead(&self) -> usize {
+        let Fragment::Value(value) = self else {
+            return BYTES_PER_STEP;
+        };
+        let parts = value.parts.as_deref().unwrap_or_default();
+        BYTES_PER_STEP
+            + value.link.as_ref().map_or(0, String::len)
+            + parts.iter().map(Fragment::overhead).sum::<usize>()
     }
 
     pub(super) fn edit(&mut self, edit: impl Fn(&str) -> String) {
@@ -133,6 +144,21 @@ impl Datum {
 }
 
 impl Renderer<'_> {
+    /// Pays for a copy of a value, and checks that there is room to filter or print it.
+    fn pay_for(&mut self, datum: &Datum) -> Result<(), String> {
+        let weight = datum.weight();
+        self.charge(weight)?;
+        let parts: usize = datum
+            .fragments
+            .iter()
+            .flatten()
+            .map(Fragment::overhead)
+            .sum();
+        self.budget.spend(values::overhead(&datum.value) + parts)?;
+        let bytes = weight * BYTES_PER_STEP + parts;
+        Ok(self.budget.require(bytes * FILTER_GROWTH)?)
+    }
+
     pub fn pipeline(&mut self, pipeline: &Pipeline) -> Result<Datum, String> {
         let mut run = || {
             let input = self.operand(&pipeline.input)?;
@@ -189,7 +215,7 @@ impl Renderer<'_> {
             fragments,
             is_joined: is_joined == Some(true),
         };
-        self.charge(datum.weight())?;
+        self.pay_for(&datum)?;
         Ok(datum)
     }
 
@@ -218,7 +244,7 @@ impl Renderer<'_> {
             Operand::Path(path) => self.path(path)?,
             Operand::Expression(index, variables) => self.expression(*index, variables)?,
         };
-        self.charge(datum.weight())?;
+        self.pay_for(&datum)?;
         Ok(datum)
     }
 
@@ -258,12 +284,16 @@ impl Renderer<'_> {
             }
         }
         datum.origin.read.insert(index);
-        match self.program.expressions[index].eval_embedded(
+        let before = self.steps;
+        let result = self.program.expressions[index].eval_embedded(
             self.base,
             self.scope,
             &variables,
             &mut self.steps,
-        ) {
+        );
+        self.budget
+            .spend((before - self.steps) as usize * BYTES_PER_STEP)?;
+        match result {
             // A loop could otherwise wrap a variable in lists without end.
             Ok(value) if !names.is_empty() && value.depth() > MAX_JSON_DEPTH => {
                 return Err(format!("a value nests more than {MAX_JSON_DEPTH} levels"));

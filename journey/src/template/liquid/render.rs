@@ -6,7 +6,7 @@ use super::{BYTES_PER_STEP, MAX_STEPS};
 use crate::expr::{Base, Miss, Scope};
 use crate::template::placeholder::is_bare_name;
 use crate::template::printed::mark_components;
-use crate::template::{Reading, url};
+use crate::template::{Budget, Reading, url};
 use crate::value::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -63,6 +63,7 @@ pub(super) struct Renderer<'a> {
     pub variables: Variables<'a>,
     /// The steps that are left.
     pub steps: u64,
+    pub budget: Budget,
     pub iterations: usize,
     /// Where each loop stopped, for `offset: continue`.
     pub offsets: BTreeMap<&'a str, i64>,
@@ -84,6 +85,7 @@ impl Program {
         base: &'a Base,
         scope: &'a Scope<'a>,
         slots: &[(&'a str, &str)],
+        budget: &Budget,
     ) -> Result<Rendered<'a>, String> {
         let mut renderer = Renderer {
             program: self,
@@ -91,6 +93,7 @@ impl Program {
             scope,
             variables: Variables::default(),
             steps: MAX_STEPS,
+            budget: budget.clone(),
             iterations: 0,
             offsets: BTreeMap::new(),
             blocking: Origin::default(),
@@ -129,7 +132,7 @@ impl<'a> Renderer<'a> {
         self.steps = left.ok_or(
             "the text is too expensive to render with this data; shorten its loops with `limit`",
         )?;
-        Ok(())
+        Ok(self.budget.spend(steps * BYTES_PER_STEP)?)
     }
 
     pub fn nodes(&mut self, nodes: &'a [Node]) -> Result<Flow, String> {
@@ -174,11 +177,11 @@ impl<'a> Renderer<'a> {
             Node::Break => return Ok(Flow::Break),
             Node::Continue => return Ok(Flow::Continue),
             Node::Cycle { group, values } => self.cycle(group, values)?,
-            Node::Count(name, step) => self.count(name, *step),
+            Node::Count(name, step) => self.count(name, *step)?,
             Node::IfChanged(body) => {
                 let (datum, flow) = self.capture(body)?;
                 if self.last_changed.as_ref() != Some(&datum.value) {
-                    self.print(&datum);
+                    self.print(&datum)?;
                     self.last_changed = Some(datum.value);
                 }
                 return Ok(flow);
@@ -197,8 +200,10 @@ impl<'a> Renderer<'a> {
         Ok(())
     }
 
-    fn print(&mut self, datum: &Datum) {
+    fn print(&mut self, datum: &Datum) -> Result<(), String> {
         let printed = datum.printed();
+        let size = |part: &Fragment| part.text().len() + part.overhead();
+        self.budget.spend(printed.iter().map(size).sum())?;
         self.output.origin.add(&datum.origin);
         // Whatever else is made from a link, such as its length or its Base64 form, is an ordinary value.
         if let Some(cause) = self.output.origin.flattened_by.take()
@@ -207,18 +212,20 @@ impl<'a> Renderer<'a> {
             self.blocking.flattened_by = Some(cause);
         }
         self.output.fragments.extend(printed);
+        Ok(())
     }
 
     fn output(&mut self, pipeline: &'a Pipeline) -> Result<(), String> {
         let mut datum = self.pipeline(pipeline)?;
         self.charge(pipeline.source.len() / BYTES_PER_STEP + self.signal_tests.len())?;
         if pipeline.is_placeholder {
-            datum.value = Value::String(datum.value.to_text());
+            let text = datum.value.to_text();
+            self.budget.spend(text.len())?;
+            datum.value = Value::String(text);
         }
         let is_missing = !datum.origin.missing.is_empty();
         if self.output.is_captured {
-            self.print(&datum);
-            return Ok(());
+            return self.print(&datum);
         }
         if is_missing {
             datum.fragments = Some(vec![Fragment::Value(
@@ -231,7 +238,7 @@ impl<'a> Renderer<'a> {
         {
             self.empty.insert(&pipeline.source);
         }
-        self.print(&datum);
+        self.print(&datum)?;
         let read = datum.origin.read.iter().chain(&self.signal_tests);
         self.readings.push(Reading {
             expressions: read
@@ -295,6 +302,7 @@ impl<'a> Renderer<'a> {
 
     fn cycle(&mut self, group: &Operand, values: &[Operand]) -> Result<(), String> {
         let group = self.operand(group)?.value.to_json();
+        self.budget.spend(group.len())?;
         let position = self.cycles.entry(group).or_default();
         let value = values.get(*position);
         *position = if *position + 1 < values.len() {
@@ -304,13 +312,13 @@ impl<'a> Renderer<'a> {
         };
         if let Some(value) = value {
             let datum = self.operand(value)?;
-            self.print(&datum);
+            self.print(&datum)?;
         }
         Ok(())
     }
 
     /// `increment` prints the value before its step, and `decrement` the one after.
-    fn count(&mut self, name: &'a str, step: i64) {
+    fn count(&mut self, name: &'a str, step: i64) -> Result<(), String> {
         let before = match self
             .variables
             .counters
@@ -323,6 +331,6 @@ impl<'a> Renderer<'a> {
         self.variables
             .counters
             .insert(name, Value::Int(before + step).into());
-        self.print(&Value::Int(before.min(before + step)).into());
+        self.print(&Value::Int(before.min(before + step)).into())
     }
 }

@@ -5,6 +5,11 @@ use crate::value::Value;
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
+/// The size of the first node of a map, however few entries it has.
+const MAP_BYTES: usize = 512;
+/// Numbers print without an exponent, so an extreme one has this many digits.
+const LONGEST_NUMBER: usize = 320;
+
 /// Liquid's whitespace, which excludes no-break spaces.
 pub(super) fn is_space(c: char) -> bool {
     c.is_ascii_whitespace() || c == '\x0B'
@@ -74,6 +79,24 @@ pub(super) fn weight(value: &Value) -> usize {
             .sum(),
         _ => 0,
     }
+}
+
+/// The bytes that a value takes in memory or in print, beyond those that its [`weight`] counts.
+pub(super) fn overhead(value: &Value) -> usize {
+    match value {
+        Value::Double(n) if *n != 0.0 && !(1e-20..1e20).contains(&n.abs()) => LONGEST_NUMBER,
+        Value::List(list) => list.iter().map(overhead).sum(),
+        Value::Map(map) => {
+            let unused = MAP_BYTES.saturating_sub(2 * BYTES_PER_STEP * map.len());
+            unused + map.values().map(overhead).sum::<usize>()
+        }
+        _ => 0,
+    }
+}
+
+/// The approximate size of a value in bytes.
+pub(in crate::template) fn footprint(value: &Value) -> usize {
+    weight(value) * BYTES_PER_STEP + overhead(value)
 }
 
 /// Reads a text that is exactly a number, such as `12` or `-1.5`.

@@ -19,7 +19,7 @@ fn mark(text: &str) -> Result<Marked, String> {
 
 fn href(setup: &str, output: &str) -> String {
     let marked = mark(&format!(r#"{setup}<a href="{{{{ {output} }}}}">"#)).expect(output);
-    let html = marked.fill_html(&marked.text).html;
+    let html = marked.fill_html(&marked.text).unwrap().html;
     let url = html
         .trim_start_matches("<a href=\"")
         .trim_end_matches("\">");
@@ -78,7 +78,11 @@ fn a_link_in_running_text_or_in_another_link_keeps_its_values() {
         {% assign a = "https://a.org/?q=" | append: customer.sku %}https://b.org/?next={{ a }} => https://b.org/?next=https%3A%2F%2Fa.org%2F%3Fq%3Da%252Fb%253Fc
     "#;
     for (text, expected) in rows(table) {
-        assert_eq!(mark(&text).unwrap().plain_text(), expected, "{text}");
+        assert_eq!(
+            mark(&text).unwrap().plain_text().unwrap(),
+            expected,
+            "{text}"
+        );
     }
 }
 
@@ -99,7 +103,7 @@ fn a_link_whose_values_cannot_be_traced_stops_the_email() {
         let other_uses = mark(&format!(
             "{link}{{{{ u | size }}}} {{{{ u | split: '/' | first }}}}"
         ));
-        assert_eq!(other_uses.unwrap().plain_text(), "24 https:");
+        assert_eq!(other_uses.unwrap().plain_text().unwrap(), "24 https:");
     }
     // Texts outside emails do not encode their values, so they have nothing to lose.
     let text = r#"{{ "https://a.org/?q=" | append: customer.name | split: "," | first }}"#;

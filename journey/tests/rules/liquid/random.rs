@@ -55,7 +55,7 @@ fn random_texts_never_panic_or_turn_a_value_into_markup() {
                 if let Ok(marked) = with_scope(ANN, |scope| template.mark(&Base::default(), scope))
                 {
                     assert!(
-                        !marked.fill_html(&marked.text).html.contains("<i>"),
+                        !marked.fill_html(&marked.text).unwrap().html.contains("<i>"),
                         "seed {seed}: {text}"
                     );
                     rendered += 1;

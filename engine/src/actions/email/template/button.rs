@@ -7,6 +7,8 @@ use pulldown_cmark::{Event, Tag, TagEnd, html};
 pub(super) const MARK: &str = "{.button}";
 /// Identifies a button in the generated HTML.
 pub(super) const CLASS: &str = "sojourn-button";
+/// The approximate memory for a button's markup, as events and as HTML.
+pub(super) const BYTES: usize = 1_500;
 
 // Outlook for Windows ignores a link's padding. There, wide spaces and raised text give the button the same size.
 const BEFORE_LABEL: &str = "<!--[if mso]><i style=\"mso-font-width:150%;mso-text-raise:24px\" hidden>&emsp;</i><![endif]--><span style=\"mso-text-raise:12px\">";

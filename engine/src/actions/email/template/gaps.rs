@@ -1,10 +1,11 @@
 //! Closes the empty lines that would break Markdown apart.
 
 use sojourn_journey::template::html::{self, Token};
+use sojourn_journey::template::{Budget, OverBudget};
 
 /// Joins the rows of tables and the items of lists. A Liquid tag on a line of its own leaves an empty line, which would end a
 /// table and turn a list's items into paragraphs.
-pub(super) fn close_in_tables_and_lists(text: &str) -> String {
+pub(super) fn close_in_tables_and_lists(text: &str, budget: &Budget) -> Result<String, OverBudget> {
     let mut closed = String::with_capacity(text.len());
     let mut gap = String::new();
     // The indentation of the open table.
@@ -23,6 +24,7 @@ pub(super) fn close_in_tables_and_lists(text: &str) -> String {
         let is_heading = is_row && following.next().is_some_and(is_rule);
         let is_item = !in_fence && is_item(content);
         if let Some(indentation) = table.filter(|_| is_row && !is_heading) {
+            budget.write(indentation.len())?;
             closed.extend([indentation, content]);
         } else {
             if !(is_item && after_item) {
@@ -34,7 +36,7 @@ pub(super) fn close_in_tables_and_lists(text: &str) -> String {
         after_item = is_item || (after_item && gap.is_empty());
         gap.clear();
     }
-    closed
+    Ok(closed)
 }
 
 /// Whether a line is the one below a table's heading.

@@ -89,7 +89,12 @@ impl Layout {
     /// The HTML of the header and the footer, with their expressions as they are written.
     pub(super) fn unfilled_halves(&self) -> [String; 2] {
         let colour = self.colour.unwrap_or_default();
-        let render = |marked: &Marked, text: &str| self.format.render(marked, text, colour).html;
+        let render = |marked: &Marked, text: &str| {
+            self.format
+                .render(marked, text, colour)
+                .unwrap_or_default()
+                .html
+        };
         match &self.body {
             Body::Halves(halves) => halves
                 .each_ref()
@@ -140,6 +145,7 @@ impl Layout {
                 [before, after].map(|half| render(&marked, half))
             }
         };
+        let (before, after) = (before?, after?);
         values.omitted.extend(before.warnings);
         values.omitted.extend(after.warnings);
         Ok(self.assemble(&before.html, content, &after.html, style))

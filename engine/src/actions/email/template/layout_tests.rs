@@ -25,7 +25,9 @@ fn email(text: &str, layout: &str, value: &str) -> Email {
         ..Header::default()
     };
     let content = fill(text, layout, value).expect(text);
-    content.into_email(header, None)
+    content
+        .into_email(header, None, &Budget::default())
+        .expect(text)
 }
 
 #[test]

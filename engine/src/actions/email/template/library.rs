@@ -8,8 +8,8 @@ use crate::actions::email::entities::decode;
 use crate::catalog::Texts;
 use parking_lot::Mutex;
 use sojourn_journey::contact::message::has_unsubscribe_link;
-use sojourn_journey::template::Syntax;
 use sojourn_journey::template::html::{self, Token};
+use sojourn_journey::template::{Budget, Syntax};
 use sojourn_proto::stored::CatalogDraft;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, Weak};
@@ -131,6 +131,7 @@ impl Library {
         name: &str,
         template: &Template,
         to: &Recipient<'_>,
+        budget: &Budget,
     ) -> Result<Content, String> {
         let language = self.language(name, template, to);
         let wanted = match &language {
@@ -148,7 +149,7 @@ impl Library {
             .layout
             .as_ref()
             .map(|name| self.layout(name, wanted));
-        template.fill(layout.transpose()?.as_deref(), &language, to)
+        template.fill(layout.transpose()?.as_deref(), &language, to, budget)
     }
 
     /// The language that a template is written in.

@@ -1,16 +1,17 @@
 //! From a template's Markdown to its HTML. The parser sees only markers; the values go in afterwards.
 
 use super::colour::Colour;
+use super::markdown_cost::parse;
 use super::{button, document, gaps};
 use crate::actions::email::compose::bare_address;
-use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd, TextMergeStream, html};
+use pulldown_cmark::{CodeBlockKind, Event, Tag, TagEnd, html};
 use sojourn_journey::template::html::{Token, tokens};
 use sojourn_journey::template::{
-    CLOSE, Filled, Marked, OPEN, Syntax, Template, escape_html, has_tags, url,
+    Budget, CLOSE, Filled, Marked, OPEN, OverBudget, Syntax, Template, escape_html, has_tags, url,
 };
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
-const OPTIONS: Options = Options::ENABLE_TABLES.union(Options::ENABLE_STRIKETHROUGH);
 /// Elements whose content authors indent.
 const CONTAINERS: [&str; 8] = [
     "table", "div", "center", "section", "article", "ul", "ol", "body",
@@ -40,39 +41,47 @@ impl Format {
     }
 
     /// The HTML of `text`, which is all or part of `marked`, with buttons in `colour`.
-    pub fn render(self, marked: &Marked, text: &str, colour: Colour) -> Filled {
-        marked.fill_html(&self.markup(marked, text, colour))
+    pub fn render(self, marked: &Marked, text: &str, colour: Colour) -> Result<Filled, OverBudget> {
+        marked.fill_html(&self.markup(marked, text, colour)?)
     }
 
     /// The same with markers in place of the values.
-    pub fn markup<'a>(self, marked: &Marked, text: &'a str, colour: Colour) -> Cow<'a, str> {
+    pub fn markup<'a>(
+        self,
+        marked: &Marked,
+        text: &'a str,
+        colour: Colour,
+    ) -> Result<Cow<'a, str>, OverBudget> {
         let mut text = Cow::Borrowed(text);
         match self {
-            Format::Document => return text,
-            Format::TaggedMarkdown => text = gaps::close_in_tables_and_lists(&text).into(),
+            Format::Document => return Ok(text),
+            Format::TaggedMarkdown => {
+                text = gaps::close_in_tables_and_lists(&text, &marked.budget)?.into()
+            }
             Format::EarlierMarkdown | Format::Markdown => {}
         }
         if self != Format::EarlierMarkdown && text.contains("</style>") {
             text = gaps::close_in_style_sheets(&text).into();
         }
-        to_html(marked, self.events(&text), colour).into()
+        to_html(marked, self.events(&text, &marked.budget)?, colour).map(Cow::Owned)
     }
 
     /// Whether indentation turns HTML in this text into code.
     pub fn shows_html_as_code(self, text: &str) -> bool {
         let has_tag = |code: &str| tokens(code).any(|token| matches!(token, Token::Tag(_)));
         self != Format::Document
-            && self.events(text).windows(2).any(|pair| {
+            && self.events(text, &Budget::default()).unwrap_or_default().windows(2).any(|pair| {
                 matches!(pair, [Event::Start(Tag::CodeBlock(CodeBlockKind::Indented)), Event::Text(code)] if has_tag(code))
             })
     }
 
-    fn events(self, text: &str) -> Vec<Event<'_>> {
-        let mut parser = parse(text);
+    fn events<'a>(self, text: &'a str, budget: &Budget) -> Result<Vec<Event<'a>>, OverBudget> {
+        let parsed = parse(text, budget)?;
         if self == Format::EarlierMarkdown {
-            return parser.collect();
+            return Ok(parsed);
         }
-        let (mut events, mut open) = (Vec::new(), 0);
+        let mut parser = parsed.into_iter();
+        let (mut events, mut open) = (Vec::with_capacity(parser.len()), 0);
         while let Some(event) = parser.next() {
             let is_indented =
                 matches!(event, Event::Start(Tag::CodeBlock(CodeBlockKind::Indented)));
@@ -88,22 +97,24 @@ impl Format {
                 let added = events.len();
                 match open > 0 && flush.starts_with('<') {
                     true => events.push(Event::Html(code)),
-                    false => parse(&flush).for_each(|event| events.push(event.into_static())),
+                    false => events.extend(
+                        parse(&flush, budget)?
+                            .into_iter()
+                            .map(|event| -> Event<'a> { event.into_static() }),
+                    ),
                 }
                 open += events[added..].iter().map(containers_opened).sum::<isize>();
             }
         }
-        events
+        Ok(events)
     }
 }
 
 /// Whether a text is nothing but blocks of HTML, which Markdown leaves alone.
 pub(super) fn is_only_html(text: &str) -> bool {
-    parse(text).all(|event| !matches!(event, Event::Start(tag) if tag != Tag::HtmlBlock))
-}
-
-fn parse(text: &str) -> impl Iterator<Item = Event<'_>> {
-    TextMergeStream::new(Parser::new_ext(text, OPTIONS))
+    let is_markdown =
+        |event: &Event<'_>| matches!(event, Event::Start(tag) if *tag != Tag::HtmlBlock);
+    parse(text, &Budget::default()).is_ok_and(|events| !events.iter().any(is_markdown))
 }
 
 /// The number of containers that an event opens, less those that it closes.
@@ -125,7 +136,9 @@ fn containers_opened(event: &Event<'_>) -> isize {
 }
 
 /// Unlike in CommonMark, every line break is kept, as people expect in a letter.
-fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> String {
+fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<String, OverBudget> {
+    // Brackets that the author escaped are not among these.
+    let autolinks = bracketed(&marked.text).map(|(_, inner)| inner).collect();
     let mut events = Vec::with_capacity(parsed.len());
     // The number of open elements that cannot contain a link.
     let mut no_links = 0_usize;
@@ -141,7 +154,15 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> String {
                 let after_button = text.strip_prefix(button::MARK);
                 let after_button =
                     after_button.filter(|_| button::convert_last_link(&mut events, colour));
-                push_autolinks(marked, after_button.unwrap_or(&text), &mut events);
+                marked
+                    .budget
+                    .spend(after_button.map_or(0, |_| button::BYTES))?;
+                push_autolinks(
+                    marked,
+                    &autolinks,
+                    after_button.unwrap_or(&text),
+                    &mut events,
+                )?;
             }
             other => events.push(other),
         }
@@ -154,29 +175,34 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> String {
             body = body.replace(&url::normalize(&marker), &marker);
         }
     }
-    body
+    Ok(body)
+}
+
+/// Each word in angle brackets that has a marker, with the position of its `<`.
+fn bracketed(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    text.match_indices('<').filter_map(|(start, _)| {
+        let rest = &text[start + 1..];
+        let end = rest.find(|c: char| c == '<' || c == '>' || c.is_whitespace())?;
+        let (inner, after) = rest.split_at(end);
+        (after.starts_with('>') && inner.contains(OPEN)).then_some((start, inner))
+    })
 }
 
 /// Adds a text in which each `<{{ vars.url }}>` has become a link. The parser recognises an autolink by its scheme, which
 /// it cannot see in a marker.
-fn push_autolinks<'a>(marked: &Marked, text: &str, events: &mut Vec<Event<'a>>) {
+fn push_autolinks(
+    marked: &Marked,
+    autolinks: &BTreeSet<&str>,
+    text: &str,
+    events: &mut Vec<Event<'_>>,
+) -> Result<(), OverBudget> {
     let plain = |text: &str| Event::Text(text.to_owned().into());
     let mut copied = 0;
-    for (start, _) in text.match_indices('<') {
-        let rest = &text[start + 1..];
-        let end = rest.find(|c: char| c == '<' || c == '>' || c.is_whitespace());
-        let Some(end) = end.filter(|end| rest[*end..].starts_with('>')) else {
-            continue;
-        };
-        let inner = &rest[..end];
-        // Brackets that the author escaped are not in the source like this.
-        if !inner.contains(OPEN) || !marked.text.contains(&format!("<{inner}>")) {
-            continue;
-        }
+    for (start, inner) in bracketed(text).filter(|(_, inner)| autolinks.contains(inner)) {
         let label = escape_html(inner);
-        let href = if url::is_link(&marked.fill_url(inner)) {
+        let href = if url::is_link(&marked.fill_url(inner)?) {
             label.clone()
-        } else if bare_address(&marked.fill_verbatim(inner)).is_some() {
+        } else if bare_address(&marked.fill_verbatim(inner)?).is_some() {
             format!("mailto:{label}")
         } else {
             continue;
@@ -188,4 +214,5 @@ fn push_autolinks<'a>(marked: &Marked, text: &str, events: &mut Vec<Event<'a>>) 
         copied = start + inner.len() + 2;
     }
     events.push(plain(&text[copied..]));
+    Ok(())
 }

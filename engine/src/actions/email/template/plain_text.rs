@@ -4,7 +4,7 @@ use super::button;
 use crate::actions::email::entities::decode;
 use sojourn_journey::contact::message::{PREFERENCES, UNSUBSCRIBE};
 use sojourn_journey::template::html::{self, Tag, Token};
-use sojourn_journey::template::url;
+use sojourn_journey::template::{Budget, OverBudget, url};
 
 /// Elements that are followed by an empty line.
 const PARAGRAPHS: [&str; 9] = ["p", "h1", "h2", "h3", "h4", "h5", "h6", "table", "dl"];
@@ -16,8 +16,11 @@ const LINES: [&str; 11] = [
 /// Elements without an end tag.
 const VOID: [&str; 7] = ["br", "hr", "img", "meta", "link", "input", "col"];
 
-pub(super) fn from_html(html: &str) -> String {
-    let mut writer = Writer::default();
+pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudget> {
+    let mut writer = Writer {
+        budget: budget.clone(),
+        ..Writer::default()
+    };
     for token in html::tokens(html) {
         match token {
             // Markup for Outlook repeats what other clients get.
@@ -29,14 +32,14 @@ pub(super) fn from_html(html: &str) -> String {
             }
             _ if writer.outlook_only => {}
             Token::Tag(tag) if writer.hides(&tag) => {}
-            Token::Tag(tag) => writer.tag(&tag),
-            Token::Text(text) if writer.hidden.is_none() => writer.text(&decode(text)),
+            Token::Tag(tag) => writer.tag(&tag)?,
+            Token::Text(text) if writer.hidden.is_none() => writer.text(&decode(text))?,
             Token::Text(_) | Token::RawText(_) => {}
         }
     }
     let mut text = writer.out.trim_end().to_owned();
     text.push('\n');
-    text
+    Ok(text)
 }
 
 /// Whether designers use a character to fill empty cells and to pad preheaders.
@@ -60,6 +63,7 @@ fn is_hiding_style(style: &str) -> bool {
 
 #[derive(Default)]
 struct Writer {
+    budget: Budget,
     out: String,
     /// Line breaks to write before the next word.
     breaks: usize,
@@ -102,18 +106,18 @@ impl Writer {
         hidden
     }
 
-    fn tag(&mut self, tag: &Tag<'_>) {
+    fn tag(&mut self, tag: &Tag<'_>) -> Result<(), OverBudget> {
         match (tag.name.as_str(), tag.closing) {
             ("br", _) if self.after_button => self.after_button = false,
             ("br", _) => self.breaks += 1,
             ("hr", _) => {
                 self.break_lines(2);
-                self.word("---");
+                self.word("---")?;
                 self.break_lines(2);
             }
-            ("img", _) => self.text(&decode(tag.attribute("alt").unwrap_or_default())),
+            ("img", _) => self.text(&decode(tag.attribute("alt").unwrap_or_default()))?,
             ("a", false) => {
-                self.end_link();
+                self.end_link()?;
                 // In a row of icons, a label would otherwise extend the URL before it.
                 if self.gap.is_empty() && self.out.ends_with(')') {
                     self.gap = " ";
@@ -123,7 +127,7 @@ impl Writer {
                 self.link = href.map(|href| (href, self.out.len()));
                 self.button = tag.attribute("class") == Some(button::CLASS);
             }
-            ("a", true) => self.end_link(),
+            ("a", true) => self.end_link()?,
             ("ul" | "ol", false) => {
                 self.break_lines(if self.lists.is_empty() { 2 } else { 1 });
                 let start = tag.attribute("start").and_then(|n| n.parse().ok());
@@ -160,13 +164,14 @@ impl Writer {
             (name, _) if LINES.contains(&name) => self.break_lines(1),
             _ => {}
         }
+        Ok(())
     }
 
     fn break_lines(&mut self, count: usize) {
         self.breaks = self.breaks.max(count);
     }
 
-    fn text(&mut self, text: &str) {
+    fn text(&mut self, text: &str) -> Result<(), OverBudget> {
         let preformatted = self.preformatted;
         let is_separator = |c: char| c == '\n' || (!preformatted && c.is_ascii_whitespace());
         for (n, word) in text.split(is_separator).enumerate() {
@@ -180,16 +185,18 @@ impl Writer {
                     self.gap = " ";
                 }
             } else if !word.is_empty() {
-                self.word(word);
+                self.word(word)?;
             }
         }
+        Ok(())
     }
 
-    fn word(&mut self, word: &str) {
+    fn word(&mut self, word: &str) -> Result<(), OverBudget> {
         let (breaks, gap) = (
             std::mem::take(&mut self.breaks),
             std::mem::take(&mut self.gap),
         );
+        self.budget.write(breaks + gap.len() + word.len())?;
         self.after_button = false;
         let label_starts = self.link.as_ref().is_some_and(|l| l.1 == self.out.len());
         if breaks > 0 || self.out.is_empty() {
@@ -198,6 +205,8 @@ impl Writer {
             }
             let bullet = self.bullet.take();
             let depth = self.lists.len().saturating_sub(bullet.iter().len());
+            self.budget
+                .write(2 * (self.quotes + depth) + bullet.as_ref().map_or(0, String::len))?;
             self.out.push_str(&"> ".repeat(self.quotes));
             self.out.push_str(&"  ".repeat(depth));
             self.out.push_str(&bullet.unwrap_or_default());
@@ -208,13 +217,15 @@ impl Writer {
             *start = self.out.len();
         }
         self.out.push_str(word);
+        Ok(())
     }
 
     /// Adds the URL after the label, unless the label already says it.
-    fn end_link(&mut self) {
+    fn end_link(&mut self) -> Result<(), OverBudget> {
         let Some((href, start)) = self.link.take() else {
-            return;
+            return Ok(());
         };
+        self.budget.write(href.len())?;
         let label = &self.out[start..];
         let says_it = |scheme: &str| url::normalize(&format!("{scheme}{label}")) == href;
         // These are replaced later, and are recognised by their brackets.
@@ -223,7 +234,7 @@ impl Writer {
             self.out.truncate(start);
             self.out.push_str(&href);
         } else if label.is_empty() {
-            self.word(&format!("({href})"));
+            self.word(&format!("({href})"))?;
         } else if self.button && !is_placeholder {
             // The URL ends its line, so nothing can be mistaken for a part of it.
             let colon = if label.ends_with([':', '.', '!', '?']) {
@@ -237,5 +248,6 @@ impl Writer {
         } else if !says_it("mailto:") && !says_it("tel:") {
             self.out.push_str(&format!(" ({href})"));
         }
+        Ok(())
     }
 }

@@ -40,7 +40,7 @@ impl Addresses {
     /// The sender's name, unless it has expressions.
     pub fn fixed_name(&self) -> Option<String> {
         let line = self.from.as_ref().filter(|line| line.is_plain())?;
-        Some(name_and_address(Key::From, &line.written()).0).filter(|name| !name.is_empty())
+        Some(name_and_address(Key::From, &line.written()).ok()?.0).filter(|name| !name.is_empty())
     }
 
     /// Whether the `From:` line has an address, rather than only a name.
@@ -52,7 +52,7 @@ impl Addresses {
     /// The sender's address, unless it has expressions. The name may have some.
     pub fn fixed_sender(&self) -> Option<Address> {
         let line = self.from.as_ref().filter(|line| !has_tags(&line.source))?;
-        let (_, address) = name_and_address(Key::From, &line.written());
+        let (_, address) = name_and_address(Key::From, &line.written()).ok()?;
         let parsed = mailbox(Key::From.name(), &address).ok();
         parsed
             .filter(|_| !address.contains("{{"))
@@ -85,7 +85,7 @@ fn fill(
         return Ok(None);
     };
     let marked = values.mark(line)?;
-    let (name, address) = name_and_address(key, &marked);
+    let (name, address) = name_and_address(key, &marked)?;
     let name = Some(name).filter(|name| !name.is_empty());
     // A missing value is reported as missing, not as an invalid address.
     if address.trim().is_empty() || !marked.missing.is_empty() {
@@ -96,7 +96,7 @@ fn fill(
     Ok(Some(Sender::Mailbox(named)))
 }
 
-fn name_and_address(key: Key, marked: &Marked) -> (String, String) {
+fn name_and_address(key: Key, marked: &Marked) -> Result<(String, String), String> {
     let text = marked.text.trim();
     let (name, address) = match text.strip_suffix('>').and_then(|t| t.rsplit_once('<')) {
         Some((name, address)) => (name.trim(), address),
@@ -104,6 +104,6 @@ fn name_and_address(key: Key, marked: &Marked) -> (String, String) {
         None => (text, ""),
     };
     let name = unquote(name).unwrap_or_else(|| name.to_owned());
-    let name = one_line(&marked.fill_verbatim(&name));
-    (name, marked.fill_verbatim(address))
+    let name = one_line(&marked.fill_verbatim(&name)?);
+    Ok((name, marked.fill_verbatim(address)?))
 }

@@ -3,12 +3,15 @@
 use super::header::{Key, Sections};
 use super::markdown::{Format, is_only_html};
 use super::sender::Addresses;
-use super::{Layout, Template, button, distinct, document, link_warnings};
+use super::{Layout, Template, button, distinct, document, link_warning, link_warnings};
 use sojourn_journey::execution::ROUND;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::template::{self, Syntax, has_tags};
 use sojourn_proto::stored::CatalogDraft;
 use std::sync::Arc;
+
+/// A text with more outputs could not be rendered, and parsing it would take hundreds of megabytes.
+const MAX_OUTPUTS: usize = 50_000;
 
 /// A parsed text. Cloning is cheap.
 #[derive(Clone, Debug)]
@@ -25,6 +28,11 @@ impl Source {
     /// # Errors
     /// The text is neither, or a header line, tag or expression is not valid.
     pub fn read(text: &str, syntax: Syntax) -> Result<Source, String> {
+        if text.matches("{{").count() > MAX_OUTPUTS {
+            return Err(format!(
+                "the text has more than {MAX_OUTPUTS} outputs: use a loop, or shorten it"
+            ));
+        }
         let sections = Sections::split(text, syntax)?;
         Ok(match sections.get(Key::Subject) {
             Some(subject) => Source::Template(Arc::new(Template::parse(subject, &sections)?)),
@@ -98,7 +106,7 @@ impl Source {
         self.addresses().fixed_sender()
     }
 
-    /// The HTML without a layout, and with its expressions as they are written.
+    /// The HTML without a layout, and with its expressions as they are written. A part that exceeds its budget is empty.
     pub fn unfilled_html(&self) -> String {
         match self {
             Source::Template(template) => template.unfilled_html(),
@@ -132,17 +140,29 @@ impl Source {
             }
         }
         warnings.extend(parts.iter().chain(subject).flat_map(unavailable_values));
-        for marked in parts.iter().map(template::Template::written) {
+        for part in parts {
+            let marked = part.written();
             if format.shows_html_as_code(&marked.text) {
                 warnings.push("indented HTML is shown as code: remove the indentation, or start a whole document with <!DOCTYPE html>".to_owned());
             }
-            let html = format.markup(&marked, &marked.text, Default::default());
+            let html = match format.markup(&marked, &marked.text, Default::default()) {
+                Ok(html) => html,
+                Err(over) => {
+                    warnings.push(over.into());
+                    continue;
+                }
+            };
             if matches!(format, Format::Markdown | Format::TaggedMarkdown)
                 && document::has_root(&html)
             {
                 warnings.push("the HTML document is read as Markdown, because it is not at the start of the message: remove the text before it".to_owned());
             }
             warnings.extend(link_warnings(&html));
+            warnings.extend(
+                part.joined_links(&marked, &html)
+                    .into_iter()
+                    .map(link_warning),
+            );
         }
         distinct(warnings.into_iter())
     }

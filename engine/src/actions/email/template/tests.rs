@@ -29,9 +29,14 @@ pub(super) fn fill_as(
     if template.layout.as_deref() == Some("brand")
         && let Source::Layout(layout) = read(layout)?
     {
-        return template.fill(Some(&layout), &library.language("", &template, &to), &to);
+        return template.fill(
+            Some(&layout),
+            &library.language("", &template, &to),
+            &to,
+            &Budget::default(),
+        );
     }
-    library.render("", &template, &to)
+    library.render("", &template, &to, &Budget::default())
 }
 
 /// Renders a body that means the same in both syntaxes.

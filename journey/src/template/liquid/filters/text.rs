@@ -1,6 +1,7 @@
 //! Filters for text.
 
 use super::{Arguments, Filter, Filtered, check_size, filter, string};
+use crate::template::liquid::MAX_STEPS;
 use crate::template::liquid::values::{self, is_space};
 use crate::template::printed::{escape_once, url_decode};
 use crate::template::{escape_html, url};
@@ -145,6 +146,9 @@ fn split(a: &Arguments<'_>) -> Filtered {
     };
     while parts.last() == Some(&"") {
         parts.pop();
+    }
+    if parts.len() as u64 > MAX_STEPS {
+        return Err(format!("would produce more than {MAX_STEPS} items"));
     }
     parts
         .into_iter()

@@ -1,0 +1,70 @@
+//! A template that exceeds its budget fails only its own message, and values stay text in headers.
+
+use crate::support::mailing::{Shop, eventually};
+use crate::support::{publish, says};
+use anyhow::{Result, ensure};
+use serde_json::json;
+use sojourn_chaos_tests::process::Setup;
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::wire::PreviewTemplateRequest;
+use std::time::Duration;
+
+const ORDER: &str = r#"
+journey: order
+entry: [{ on: shop.order }]
+stages:
+  - stage: ordered
+    enter: [{ email: { to: "{{ customer.name }} <{{ customer.email }}>", template: order } }]
+    end: done
+"#;
+
+const TEMPLATE: &str = r#"From: {{ customer.name }}
+Reply-To: {{ customer.name }} <help@example.org>
+Subject: Grüße an {{ customer.name }} – schöne Äpfel für Sie
+
+[Search]({{ "https://example.org/?q=" + customer.name }})
+
+{% for i in (1..customer.items) %}<ul><li>a{% endfor %}"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_the_message_that_exceeds_its_budget_fails() -> Result<()> {
+    let shop = Shop::open(Setup::default()).await?;
+    shop.client
+        .put_template("order", TEMPLATE, None, "test")
+        .await?;
+    publish(&shop.client, ORDER).await?;
+    let name = "=?utf-8?q?hidden?=";
+    let attributes = |items: u32| json!({ "name": name, "email": format!("{items}@example.org"), "items": items });
+    let preview = |items| {
+        shop.client.preview_template(PreviewTemplateRequest {
+            name: "order".to_owned(),
+            attributes: attributes(items).to_string(),
+            ..Default::default()
+        })
+    };
+    says(&preview(9_000).await?.error, "exceeds the budget")?;
+    says(
+        &preview(2).await?.warnings.concat(),
+        "builds a URL with `+`",
+    )?;
+
+    shop.tell("shop.order", "ann", attributes(9_000)).await?;
+    until(
+        "the timeline has the reason",
+        Duration::from_secs(60),
+        async || {
+            let timeline = shop.timeline("ann", "order").await?;
+            Ok(timeline.contains("exceeds the budget").then_some(()))
+        },
+    )
+    .await?;
+    shop.tell("shop.order", "bob", attributes(2)).await?;
+    eventually("the other message arrives", || shop.relay.count() == 1).await?;
+    let mail = shop.relay.got().remove(0);
+    ensure!(mail.to == "2@example.org");
+    ensure!(mail.header("Subject") == format!("Grüße an {name} – schöne Äpfel für Sie"));
+    for header in ["From", "To", "Reply-To"] {
+        says(&mail.header(header), name)?;
+    }
+    Ok(())
+}

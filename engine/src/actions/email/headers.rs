@@ -1,0 +1,46 @@
+//! Encodes headers so that mail clients show exactly the text that was rendered.
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use lettre::message::header::{self, HeaderName, HeaderValue};
+use lettre::message::{Mailbox, Mailboxes};
+
+/// The longest address that is written on one line. RFC 5322 allows 998 characters, including the header's name.
+const ADDRESS_LINE: usize = 900;
+/// The bytes in one encoded word. RFC 2047 allows 76 characters on its line.
+const WORD_BYTES: usize = 39;
+
+/// A header with one address. lettre writes an ASCII name with punctuation in base64, which some clients decode before they
+/// split the header at commas, so such a name is quoted here.
+pub(super) fn address_header<H: header::Header + From<Mailboxes>>(mailbox: Mailbox) -> HeaderValue {
+    let written = mailbox.to_string();
+    let is_printable = written.bytes().all(|byte| (b' '..=b'~').contains(&byte));
+    if written.starts_with('"')
+        && is_printable
+        && !written.contains("=?")
+        && written.len() <= ADDRESS_LINE
+    {
+        return HeaderValue::dangerous_new_pre_encoded(H::name(), written.clone(), written);
+    }
+    H::from(Mailboxes::from(mailbox)).display()
+}
+
+pub(super) fn header(name: &'static str, value: &str) -> HeaderValue {
+    HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
+}
+
+/// lettre leaves ASCII as it is, so clients would decode a value such as `=?utf-8?q?hidden?=`. Such a subject is encoded
+/// whole. In display names, lettre already encodes these characters.
+pub(super) fn subject_header(subject: &str) -> HeaderValue {
+    if !subject.contains("=?") {
+        return header("Subject", subject);
+    }
+    let (mut words, mut rest) = (Vec::new(), subject);
+    while !rest.is_empty() {
+        let (word, after) = rest.split_at(rest.floor_char_boundary(WORD_BYTES));
+        words.push(format!("=?utf-8?b?{}?=", BASE64_STANDARD.encode(word)));
+        rest = after;
+    }
+    let name = HeaderName::new_from_ascii_str("Subject");
+    HeaderValue::dangerous_new_pre_encoded(name, subject.to_owned(), words.join("\r\n "))
+}

@@ -1,0 +1,65 @@
+//! The budget that all steps of rendering one message share. A step that can multiply its input pays as it goes, or in
+//! advance. Nothing is refunded, so the budget limits time as well as memory.
+
+use std::cell::Cell;
+use std::rc::Rc;
+
+/// The bytes that rendering one message may allocate or reread in total.
+const MESSAGE_BYTES: usize = 64 << 20;
+/// Output is copied about this many times, as it is assembled, encoded and sent.
+const OUTPUT_COPIES: usize = 4;
+
+/// The bytes that are left for one message, shared by all clones. Once a payment has failed, so does every later one.
+#[derive(Clone, Debug)]
+pub struct Budget(Rc<Cell<Option<usize>>>);
+
+/// A message has used up its [`Budget`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct OverBudget;
+
+impl Default for Budget {
+    fn default() -> Budget {
+        Budget(Rc::new(Cell::new(Some(MESSAGE_BYTES))))
+    }
+}
+
+impl Budget {
+    /// Pays for working memory, or for bytes that are read again.
+    ///
+    /// # Errors
+    /// Too little is left.
+    pub fn spend(&self, bytes: usize) -> Result<(), OverBudget> {
+        let left = self.0.get().and_then(|left| left.checked_sub(bytes));
+        self.0.set(left);
+        left.map(drop).ok_or(OverBudget)
+    }
+
+    /// Pays for bytes of output.
+    ///
+    /// # Errors
+    /// Too little is left.
+    pub fn write(&self, bytes: usize) -> Result<(), OverBudget> {
+        self.spend(bytes.saturating_mul(OUTPUT_COPIES))
+    }
+
+    /// Checks that there is room for memory that may be needed briefly.
+    pub(super) fn require(&self, bytes: usize) -> Result<(), OverBudget> {
+        let left = self.0.get();
+        self.spend(bytes).map(|()| self.0.set(left))
+    }
+}
+
+impl From<OverBudget> for String {
+    fn from(_: OverBudget) -> String {
+        format!(
+            "the message is too large or too expensive to render: it exceeds the budget of {} MiB; shorten its loops, tables and values, and close its lists and quotes",
+            MESSAGE_BYTES >> 20
+        )
+    }
+}
+
+impl From<OverBudget> for crate::expr::Miss {
+    fn from(over: OverBudget) -> Self {
+        Self::Error(over.into())
+    }
+}

@@ -1,0 +1,38 @@
+//! Finds links that an expression builds with `+`. The result is a single value, so its parts cannot be encoded.
+
+use super::html::{self, Token};
+use super::{CLOSE, Marked, OPEN, Template, url};
+use crate::contact::broken_links::{BrokenLink, REPORTED};
+use crate::problem::short;
+use std::collections::BTreeSet;
+
+impl Template {
+    /// The expressions that add a value to a URL. `html` has the markers of `written`, which is [`Template::written`].
+    pub fn joined_links(&self, written: &Marked, html: &str) -> Vec<BrokenLink> {
+        let starts = html::tokens(html).filter_map(|token| {
+            let Token::Tag(tag) = token else { return None };
+            let url = tag.attribute("href").or(tag.attribute("src"))?;
+            let (index, _) = url.trim_start().strip_prefix(OPEN)?.split_once(CLOSE)?;
+            let input = written.value(index)?.text.split('|').next()?;
+            Some(input.trim_matches(|c: char| "{-}".contains(c) || c.is_whitespace()))
+        });
+        let starts: BTreeSet<&str> = starts.collect();
+        let is_tested = |at| self.program().is_some_and(|p| p.tested.contains(&at));
+        let joined = self.expressions().enumerate().filter(|(at, expression)| {
+            let starts_url = starts.contains(expression.source.trim());
+            let is_url = |text: &str| {
+                let word = text.rsplit(char::is_whitespace).next().unwrap_or_default();
+                starts_url || url::occurs_in(word) || url::is_link(word)
+            };
+            !is_tested(*at) && expression.appends_value(&is_url)
+        });
+        let warnings = joined.take(REPORTED).map(|(_, expression)| BrokenLink {
+            problem: format!(
+                "`{}` builds a URL with `+`, which does not encode values, so a value can add parameters or change the link",
+                short(&expression.source)
+            ),
+            remedy: "use `append`, or write the URL around the value, as in https://example.org/?q={{ vars.query }}".to_owned(),
+        });
+        warnings.collect()
+    }
+}
