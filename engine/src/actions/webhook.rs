@@ -2,6 +2,7 @@
 
 mod assertion;
 mod auth;
+mod escapes;
 mod exchange;
 mod notice;
 mod outcome;

@@ -1,5 +1,6 @@
 //! Removes secrets from whatever a receiver sends back, before it reaches a timeline or a log.
 
+use super::escapes;
 use sojourn_journey::value::Value;
 
 pub(super) const MASK: &str = "[redacted]";
@@ -15,19 +16,12 @@ const QUOTED: usize = 300;
 pub(super) struct Redactor(Vec<String>);
 
 impl Redactor {
-    /// Adds a secret, in the encodings in which a receiver might echo it.
+    /// Adds a secret.
     pub fn add(&mut self, secret: &str) {
         if secret.is_empty() {
             return;
         }
-        let json = Value::String(secret.to_owned()).to_json();
-        let json = &json[1..json.len() - 1];
-        self.0.extend([
-            secret.to_owned(),
-            json.to_owned(),
-            json.replace('/', "\\/"),
-            form_urlencoded::byte_serialize(secret.as_bytes()).collect(),
-        ]);
+        self.0.push(secret.to_owned());
         self.0
             .sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
         self.0.dedup();
@@ -53,7 +47,7 @@ impl Redactor {
     fn mask(&self, text: &str, shortest: usize) -> String {
         let secrets = self.0.iter().filter(|secret| secret.len() >= shortest);
         secrets.fold(text.to_owned(), |text, secret| {
-            text.replace(secret.as_str(), MASK)
+            escapes::replace(&text, secret, MASK)
         })
     }
 
@@ -90,6 +84,22 @@ impl Redactor {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn any_character_of_a_secret_may_be_escaped() {
+        let mut redactor = Redactor::default();
+        redactor.add("<a&'é 😀%41&");
+        for echo in [
+            "<a&'é 😀%41&",
+            "&lt;a&amp;'é 😀%41&amp;",
+            "&#60;a&#x26;&#039;&eacute; &#x1F600;&percnt;41&#38;",
+            "&amp;lt;a&amp;amp;&amp;apos;é 😀%41&amp;amp;",
+            r"\u003Ca\u0026amp;\'\u00e9 \ud83d\ude00%41\x26",
+            "%3ca%26%27%C3%A9+%f0%9f%98%80%2541%26",
+        ] {
+            assert_eq!(redactor.text(&format!("&lt;{echo}%é")), "&lt;[redacted]%é");
+        }
+    }
 
     #[test]
     fn secrets_are_masked_in_every_encoding_and_before_truncation() {

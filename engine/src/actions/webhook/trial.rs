@@ -149,7 +149,7 @@ impl<'a> Trial<'a> {
         let headers = header_map(response.headers(), redactor);
         let (bytes, incomplete) = exchange::read(response, RESPONSE_BYTES, timeout).await;
         let text = String::from_utf8_lossy(&bytes);
-        let mut body = masked(redactor, &text);
+        let mut body = redactor.text(&text);
         let truncated = incomplete.is_some() || body.len() > SHOWN_BYTES;
         let fits = (0..=SHOWN_BYTES).rfind(|end| body.is_char_boundary(*end));
         body.truncate(fits.unwrap_or_default());
@@ -313,15 +313,4 @@ fn show(
         headers,
         body: String::from_utf8_lossy(&request.body).into_owned(),
     })
-}
-
-/// A body as it arrived, without secrets. JSON is rewritten only if its escapes would otherwise let one through.
-fn masked(redactor: &Redactor, text: &str) -> String {
-    let text = redactor.text(text);
-    let Ok(json) = serde_json::from_str::<serde_json::Value>(&text) else {
-        return text;
-    };
-    let plain = json.to_string();
-    let masked = redactor.text(&plain);
-    if masked == plain { text } else { masked }
 }

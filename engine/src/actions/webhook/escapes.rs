@@ -1,0 +1,99 @@
+//! Finds a text whose characters may be escaped for HTML, JSON or a URL. Encoders disagree on which characters they escape
+//! and how, so each character is matched in all of its spellings.
+
+use crate::actions::email::entities;
+
+/// How many times a character may have been escaped, as in HTML within JSON.
+const LAYERS: usize = 3;
+
+/// Replaces every spelling of `wanted`.
+pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
+    let Some(first) = wanted.chars().next() else {
+        return text.to_owned();
+    };
+    let (mut replaced, mut copied) = (String::new(), 0);
+    for (at, _) in text.match_indices([first, '&', '%', '\\', '+']) {
+        if at >= copied
+            && let Some(rest) = strip(&text[at..], wanted)
+        {
+            replaced.extend([&text[copied..at], with]);
+            copied = text.len() - rest.len();
+        }
+    }
+    replaced + &text[copied..]
+}
+
+/// The text after the longest spelling of `wanted` that it starts with.
+fn strip<'t>(text: &'t str, wanted: &str) -> Option<&'t str> {
+    let mut rests = vec![text];
+    for character in wanted.chars() {
+        let all = rests.into_iter().flat_map(readings);
+        rests = all
+            .filter(|(read, _)| *read == character)
+            .map(|(_, rest)| rest)
+            .collect();
+        if rests.is_empty() {
+            return None;
+        }
+        rests.sort_by_key(|rest| rest.len());
+        rests.dedup_by_key(|rest| rest.len());
+    }
+    rests.first().copied()
+}
+
+/// Each character that the start of a text may stand for, with the text after it.
+fn readings(text: &str) -> impl Iterator<Item = (char, &str)> {
+    let all = std::iter::successors(split_first(text), |&(read, rest)| match read {
+        '&' => entities::reference(rest).and_then(|(text, rest)| Some((text.parse().ok()?, rest))),
+        '%' => after_percent(rest),
+        '\\' => after_backslash(rest),
+        '+' => Some((' ', rest)),
+        _ => None,
+    });
+    all.take(1 + LAYERS)
+}
+
+fn split_first(text: &str) -> Option<(char, &str)> {
+    let mut characters = text.chars();
+    Some((characters.next()?, characters.as_str()))
+}
+
+fn hex(text: &str, digits: usize) -> Option<(u16, &str)> {
+    let (number, rest) = text.split_at_checked(digits)?;
+    Some((u16::from_str_radix(number, 16).ok()?, rest))
+}
+
+fn after_percent(mut text: &str) -> Option<(char, &str)> {
+    let mut bytes = [0; 4];
+    for length in 1..=4 {
+        let (byte, rest) = hex(text, 2)?;
+        bytes[length - 1] = byte as u8;
+        if let Ok(character) = std::str::from_utf8(&bytes[..length]) {
+            return Some((character.parse().ok()?, rest));
+        }
+        text = rest.strip_prefix("%25").or(rest.strip_prefix('%'))?;
+    }
+    None
+}
+
+fn after_backslash(text: &str) -> Option<(char, &str)> {
+    let (code, rest) = split_first(text)?;
+    let character = match code {
+        'u' | 'x' => {
+            let (unit, rest) = hex(rest, if code == 'u' { 4 } else { 2 })?;
+            if let Some(character) = char::from_u32(unit.into()) {
+                return Some((character, rest));
+            }
+            let (low, rest) = hex(rest.trim_start_matches('\\').strip_prefix('u')?, 4)?;
+            return Some((char::decode_utf16([unit, low]).next()?.ok()?, rest));
+        }
+        'b' => '\x08',
+        'f' => '\x0C',
+        'n' => '\n',
+        'r' => '\r',
+        't' => '\t',
+        _ if code.is_ascii_punctuation() => code,
+        _ => return None,
+    };
+    Some((character, rest))
+}
