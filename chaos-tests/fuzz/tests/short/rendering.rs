@@ -83,6 +83,9 @@ fn every_step_that_multiplies_its_input_stops_at_the_budget() {
         }
         let why = render(&"{{a}}".repeat(200_000)).unwrap_err();
         assert!(why.contains("outputs"), "{why}");
+        let pattern = "{{ ''.matches('[a-z]{3000}') }}";
+        let why = render(&pattern.repeat(30_000)).unwrap_err();
+        assert!(why.contains("calls `matches`"), "{why}");
     });
 }
 

@@ -5,16 +5,21 @@ use crate::actions::email::entities;
 
 /// How many times a character may have been escaped, as in HTML within JSON.
 const LAYERS: usize = 3;
+/// The comparisons that a search may take for each byte. Only a text that is full of near misses needs more than two.
+const STEPS_PER_BYTE: usize = 8;
+/// No character reference is longer than this.
+const REFERENCE_BYTES: usize = 40;
 
-/// Replaces every spelling of `wanted`.
+/// Replaces every spelling of `wanted`. If the search takes too long, the rest of the text is replaced too.
 pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
     let Some(first) = wanted.chars().next() else {
         return text.to_owned();
     };
     let (mut replaced, mut copied) = (String::new(), 0);
+    let mut steps = STEPS_PER_BYTE * (text.len() + wanted.len());
     for (at, _) in text.match_indices([first, '&', '%', '\\', '+']) {
         if at >= copied
-            && let Some(rest) = strip(&text[at..], wanted)
+            && let Some(rest) = strip(&text[at..], wanted, &mut steps)
         {
             replaced.extend([&text[copied..at], with]);
             copied = text.len() - rest.len();
@@ -23,10 +28,14 @@ pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
     replaced + &text[copied..]
 }
 
-/// The text after the longest spelling of `wanted` that it starts with.
-fn strip<'t>(text: &'t str, wanted: &str) -> Option<&'t str> {
+/// The text after the longest spelling of `wanted` that it starts with; empty if the steps run out.
+fn strip<'t>(text: &'t str, wanted: &str, steps: &mut usize) -> Option<&'t str> {
     let mut rests = vec![text];
     for character in wanted.chars() {
+        let Some(left) = steps.checked_sub(rests.len()) else {
+            return Some("");
+        };
+        *steps = left;
         let all = rests.into_iter().flat_map(readings);
         rests = all
             .filter(|(read, _)| *read == character)
@@ -44,7 +53,7 @@ fn strip<'t>(text: &'t str, wanted: &str) -> Option<&'t str> {
 /// Each character that the start of a text may stand for, with the text after it.
 fn readings(text: &str) -> impl Iterator<Item = (char, &str)> {
     let all = std::iter::successors(split_first(text), |&(read, rest)| match read {
-        '&' => entities::reference(rest).and_then(|(text, rest)| Some((text.parse().ok()?, rest))),
+        '&' => after_ampersand(rest),
         '%' => after_percent(rest),
         '\\' => after_backslash(rest),
         '+' => Some((' ', rest)),
@@ -61,6 +70,19 @@ fn split_first(text: &str) -> Option<(char, &str)> {
 fn hex(text: &str, digits: usize) -> Option<(u16, &str)> {
     let (number, rest) = text.split_at_checked(digits)?;
     Some((u16::from_str_radix(number, 16).ok()?, rest))
+}
+
+fn after_ampersand(text: &str) -> Option<(char, &str)> {
+    let start = &text[..text.floor_char_boundary(REFERENCE_BYTES)];
+    // Within a URL, the reference's own punctuation is encoded too.
+    let encoded = start.split_once("%3B").or_else(|| start.split_once("%3b"));
+    if let Some((name, after)) = encoded
+        && let Some((read, "")) = entities::reference(&(name.replace("%23", "#") + ";"))
+    {
+        return Some((read.parse().ok()?, &text[start.len() - after.len()..]));
+    }
+    let (read, after) = entities::reference(start)?;
+    Some((read.parse().ok()?, &text[start.len() - after.len()..]))
 }
 
 fn after_percent(mut text: &str) -> Option<(char, &str)> {

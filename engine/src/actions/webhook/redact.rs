@@ -95,10 +95,20 @@ mod tests {
             "&#60;a&#x26;&#039;&eacute; &#x1F600;&percnt;41&#38;",
             "&amp;lt;a&amp;amp;&amp;apos;é 😀%41&amp;amp;",
             r"\u003Ca\u0026amp;\'\u00e9 \ud83d\ude00%41\x26",
+            "%26lt%3Ba%26amp%3b%26%2339%3Bé+😀%2541%26amp%3B",
             "%3ca%26%27%C3%A9+%f0%9f%98%80%2541%26",
         ] {
             assert_eq!(redactor.text(&format!("&lt;{echo}%é")), "&lt;[redacted]%é");
         }
+    }
+
+    #[test]
+    fn a_text_full_of_near_misses_is_masked_rather_than_searched() {
+        let mut redactor = Redactor::default();
+        redactor.add(&("a".repeat(2_000) + "b"));
+        assert!(redactor.text(&"a".repeat(20_000)).ends_with(MASK));
+        let references = "&a;".repeat(1_000);
+        assert_eq!(redactor.text(&references), references);
     }
 
     #[test]

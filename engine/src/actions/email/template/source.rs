@@ -12,6 +12,8 @@ use std::sync::Arc;
 
 /// A text with more outputs could not be rendered, and parsing it would take hundreds of megabytes.
 const MAX_OUTPUTS: usize = 50_000;
+/// The most calls of `matches` in a text. Parsing compiles the pattern of each, into up to 256 KiB.
+const MAX_PATTERNS: usize = 200;
 
 /// A parsed text. Cloning is cheap.
 #[derive(Clone, Debug)]
@@ -31,6 +33,18 @@ impl Source {
         if text.matches("{{").count() > MAX_OUTPUTS {
             return Err(format!(
                 "the text has more than {MAX_OUTPUTS} outputs: use a loop, or shorten it"
+            ));
+        }
+        // A comment may stand between a function and its arguments.
+        let is_call = |rest: &&str| rest.starts_with('(') || rest.starts_with("//");
+        let calls = text
+            .split("matches")
+            .skip(1)
+            .map(str::trim_start)
+            .filter(is_call);
+        if calls.count() > MAX_PATTERNS {
+            return Err(format!(
+                "the text calls `matches` more than {MAX_PATTERNS} times: keep a result with `assign`"
             ));
         }
         let sections = Sections::split(text, syntax)?;
