@@ -19,7 +19,7 @@ pub mod offline;
 pub mod quotes;
 pub mod tombstone;
 
-pub use fields::is_thing;
+pub use fields::names_person;
 
 use sha2::{Digest, Sha256};
 use sojourn_journey::identifier::customer_hash;

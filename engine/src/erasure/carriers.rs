@@ -168,6 +168,14 @@ impl<'a> Wanted<'a> {
         // A record that linking leaves alone, such as an order, owns only its key but may name its customer.
         let is_linked = self.is_linked(&customer.key.name);
         let carried = customer.identifiers.iter().filter(|_| !is_linked);
+        let is_keyed_by_address = address_of(&customer.key).is_some();
+        // Without linking, an order that names a member still belongs to that member.
+        let is_personal = |one: &Identifier| {
+            !is_keyed_by_address
+                && fields::names_person(&one.name)
+                && !self.is_linked(&one.name)
+                && address_of(one).is_none()
+        };
         let rivals = customer
             .links
             .conflicts
@@ -178,14 +186,14 @@ impl<'a> Wanted<'a> {
             stronger: customer
                 .owned()
                 .chain(carried)
-                .filter(is_stronger)
+                .filter(|one| is_stronger(one) || is_personal(one))
                 .map(identifier_to)
                 .collect(),
             apart: rivals
                 .chain(&customer.links.separated)
                 .map(identifier_to)
                 .collect(),
-            is_keyed_by_address: address_of(&customer.key).is_some(),
+            is_keyed_by_address,
         }
     }
 

@@ -107,8 +107,31 @@ pub(super) fn is_person(stem: &str) -> bool {
         .is_some_and(|word| is_among(word, &[PERSON]))
 }
 
+/// Whether an identifier clearly names a person, so that two values mean two people.
+pub fn names_person(name: &str) -> bool {
+    const PERSON: &str = "customer user username uid member membership contact person client subscriber profile crm \
+                          external patient student employee donor player passenger";
+    let Some(stem) = stem(name) else {
+        return name == "id";
+    };
+    let last = stem.rsplit(' ').next().unwrap_or_default();
+    let forms = [last, last.trim_end_matches("id")];
+    !is_thing(name) && forms.iter().any(|word| is_among(word, &[PERSON]))
+}
+
+/// Whether a field of an event is for someone other than its customer, as `approved_by` is and `requested_by` is not.
+pub(super) fn is_for_bystander(name: &str) -> bool {
+    const OWN_ACT: &str = "requested ordered placed booked bought purchased paid submitted created opened sent \
+                           initiated returned cancelled canceled";
+    let words = words(name);
+    let is_own_act = words.iter().any(|word| is_among(word, &[OWN_ACT]));
+    words
+        .iter()
+        .any(|word| is_among(word, &[STAFF, THIRD_PARTY]) && !(is_own_act && word == "by"))
+}
+
 /// Whether an identifier names something of which one person can have several, such as an order.
-pub fn is_thing(name: &str) -> bool {
+pub(super) fn is_thing(name: &str) -> bool {
     const THING: &str = "order cart basket checkout invoice payment purchase transaction shipment booking reservation \
                          appointment ticket case claim loan application quote deal lead subscription contract policy \
                          visit visitor session device cookie anonymous";
@@ -238,6 +261,29 @@ mod tests {
             for name in names.split(',') {
                 assert_eq!(holder(name), expected, "{name}");
             }
+        }
+    }
+
+    #[test]
+    fn only_some_keys_clearly_name_a_person() {
+        for name in [
+            "id",
+            "member",
+            "customer_no",
+            "crm_id",
+            "userid",
+            "shop_user",
+        ] {
+            assert!(names_person(name), "{name}");
+        }
+        for name in [
+            "trip",
+            "orderid",
+            "ref",
+            "customer_return",
+            "anonymous_user",
+        ] {
+            assert!(!names_person(name), "{name}");
         }
     }
 

@@ -34,6 +34,8 @@ enum Term {
     Phone = 5,
     /// The name of an identifier, under which any other value is someone else's.
     Name = 6,
+    /// That name in any spelling, under which another value may also be a vendor's ID for the same person.
+    Stem = 7,
 }
 
 impl Term {
@@ -52,6 +54,8 @@ pub enum Match {
     Identifier,
     /// It has one of their addresses.
     Address,
+    /// It has one of their addresses, but only in a field such as `referrer`. It is erased, but not exported.
+    Bystander,
     /// It has one of their values, but perhaps by chance, or beside someone else's identifier.
     Possible,
 }
@@ -70,6 +74,8 @@ pub struct Person {
     /// Other people's terms are inverted.
     terms: BTreeSet<u64>,
     addresses: BTreeSet<String>,
+    /// Whether an address alone could also mean someone whom the erasure kept.
+    shares_address: bool,
 }
 
 impl Person {
@@ -85,6 +91,7 @@ impl Person {
     pub fn erased_by(erasure: &Erasure) -> Person {
         let mut person = Person::new(&erasure.workspace);
         person.extend(&erasure.terms, &erasure.addresses);
+        person.shares_address = !erasure.separate.is_empty();
         person
     }
 
@@ -106,10 +113,23 @@ impl Person {
         }
         self.terms.extend(self.terms_of(identifier));
         self.add_doubtful(identifier);
+        if !fields::is_thing(&identifier.name) {
+            self.terms
+                .insert(Term::Stem.of(&self.workspace, &[&stem_of(&identifier.name)]));
+        }
         if fields::stem(&identifier.name).is_some() && !fields::is_thing(&identifier.name) {
             self.terms
                 .insert(Term::Name.of(&self.workspace, &[&identifier.name]));
         }
+    }
+
+    /// Whether the person has an identifier of this name, but not with this value.
+    pub fn has_other_value(&self, name: &str, value: &str) -> bool {
+        let (workspace, stem) = (&self.workspace, stem_of(name));
+        self.terms.contains(&Term::Stem.of(workspace, &[&stem]))
+            && !self
+                .terms
+                .contains(&Term::Named.of(workspace, &[&stem, value]))
     }
 
     /// Adds an identifier that others may have too, such as a company's.
@@ -139,8 +159,7 @@ impl Person {
 
     fn terms_of(&self, identifier: &Identifier) -> Vec<u64> {
         let (workspace, value) = (&self.workspace, identifier.value.as_str());
-        // A field that is just called `id` is usually the event's own.
-        let stem = fields::stem(&identifier.name).unwrap_or_else(|| "customer".to_owned());
+        let stem = stem_of(&identifier.name);
         let mut terms = vec![Term::Named.of(workspace, &[&stem, value])];
         if is_unique(value) {
             terms.push(Term::Unique.of(workspace, &[value]));
@@ -152,28 +171,36 @@ impl Person {
 
     /// Whether and how some data concerns this person.
     pub fn find_in(&self, content: &Content) -> Option<Match> {
-        let found = if !self.terms.is_disjoint(&content.identifiers) {
-            Match::Identifier
-        } else if content.addresses.values().any(|one| self.has(one)) {
-            Match::Address
-        } else {
-            return (!self.terms.is_disjoint(&content.loose)).then_some(Match::Possible);
-        };
+        let has_any = |terms: &BTreeSet<u64>| !self.terms.is_disjoint(terms);
         let is_named = content
             .named
             .iter()
             .any(|(_, value)| self.terms.contains(value));
-        Some(if is_named || !self.sees_other_key(content) {
-            found
-        } else {
-            Match::Possible
-        })
+        let is_identified = has_any(&content.identifiers)
+            || (has_any(&content.personal) && !self.sees_other_address(content));
+        if is_named || (is_identified && !self.sees_other_key(content, &content.stems)) {
+            return Some(Match::Identifier);
+        }
+        let addresses = content.addresses.values().filter(|one| self.has(one));
+        match addresses.map(|one| one.relation).min() {
+            Some(_) if self.shares_address || self.sees_other_key(content, &content.named) => {
+                Some(Match::Possible)
+            }
+            None if is_identified || has_any(&content.loose) => Some(Match::Possible),
+            found => found,
+        }
     }
 
     /// Whether some data is free of other people's keys and addresses.
     pub fn is_alone_in(&self, content: &Content) -> bool {
-        let mut addresses = content.addresses.values();
-        !self.sees_other_key(content) && addresses.all(|one| !one.is_evident || self.has(one))
+        !self.sees_other_key(content, &content.stems) && !self.sees_other_address(content)
+    }
+
+    fn sees_other_address(&self, content: &Content) -> bool {
+        content
+            .addresses
+            .values()
+            .any(|one| one.is_evident && !self.has(one))
     }
 
     fn has(&self, address: &content::Address) -> bool {
@@ -184,15 +211,19 @@ impl Person {
                 .any(|hash| self.addresses.contains(hash))
     }
 
-    fn sees_other_key(&self, content: &Content) -> bool {
+    fn sees_other_key(&self, content: &Content, fields: &BTreeSet<(u64, u64)>) -> bool {
         let is_other =
             |(name, value): &(u64, u64)| self.terms.contains(name) && !self.terms.contains(value);
-        content.named.iter().any(is_other)
-            || self
-                .terms
-                .iter()
-                .any(|term| content.identifiers.contains(&!term))
+        fields.iter().any(is_other)
+            || self.terms.iter().any(|term| {
+                content.identifiers.contains(&!term) || content.personal.contains(&!term)
+            })
     }
+}
+
+/// What events call an identifier. A field that is just called `id` is usually the event's own.
+fn stem_of(name: &str) -> String {
+    fields::stem(name).unwrap_or_else(|| "customer".to_owned())
 }
 
 /// The ways to write an international phone number; none for any other address.
@@ -262,6 +293,14 @@ mod tests {
                 "Call +44 (0)7700 900-123 2 times!",
                 r#"{"mobile":"07700 900123"}"#,
                 r#"{"from":447700900123}"#,
+                r#"{"customer":"cus_1","email":"ann@example.org"}"#,
+            ],
+        );
+        check(
+            Some(Match::Bystander),
+            &[
+                r#"{"name":"Bo","referrer":"ann@example.org"}"#,
+                "name=Bo&cc=ann%40example.org",
             ],
         );
         check(
@@ -269,6 +308,14 @@ mod tests {
             &[
                 r#"{"amount":70412}"#,
                 r#"{"id":70412}"#,
+                r#"{"member_id":8,"requested_by":70412}"#,
+                r#"{"memberId":8,"note":"K-10077"}"#,
+                r#"{"member":{"id":8},"note":"K-10077"}"#,
+                r#"{"customer_id":8,"note":"K-10077"}"#,
+                r#"{"approved_by":70412}"#,
+                r#"{"referred_by":"K-10077"}"#,
+                r#"{"referrer":{"member_id":7}}"#,
+                r#"{"user_id":70412,"email":"bo@example.org"}"#,
                 r#"{"member":8,"referred_by":"K-10077"}"#,
                 r#"{"member":8,"email":"ann@example.org"}"#,
                 "U-20088 uses ann@example.org",

@@ -54,6 +54,8 @@ member=3 email=flat@example.org {"mobile":"+31611111111"}
 member=4 email=flat@example.org {"phone":"+31622222222"}
 member=5 email=di@example.org {"name":"Lee, Di"}
 member=6 email=di@example.org {"firstName":"di"}
+ticket=1 email=gil@example.org {"name":"Lee, Gil"}
+ticket=2 email=gil@example.org {"firstName":"gil"}
 member=7 email=office@example.org {"city":"Delft"}
 member=8 email=ed@example.org {"work_email":"office@example.org"}
 user=1 account=acme card=77 {"country":"NL"}
@@ -65,7 +67,8 @@ const MATCHES: &str =
 phone=+31612345678|caller=1 caller=2 caller=3|caller=4|
 email=home@example.org||member=1 member=2|
 email=flat@example.org||member=3 member=4|
-email=di@example.org|member=5 member=6||
+email=di@example.org||member=5 member=6|
+email=gil@example.org|ticket=1 ticket=2||
 email=office@example.org||member=7 member=8|
 email=fay@example.org||cart=1|member=8
 card=77|user=1||

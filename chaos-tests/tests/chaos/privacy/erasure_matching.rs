@@ -1,15 +1,19 @@
 //! An export, an erasure and its verification agree on what is a person's, and leave other people alone.
 
-use crate::customers::merges::{link_identifiers, signal};
+use crate::compatibility::upgrade::start_on_kept;
+use crate::customers::merges::{link_identifiers, signal, who};
 use crate::privacy::erasure::{is_complete, until_receipt};
 use crate::privacy::erasure_by_address::{erase, keys, open, run};
+use crate::support::mailing::Shop;
 use crate::support::mock_api::Files;
 use crate::support::senders::{post, put_hook};
 use crate::support::{says, send};
 use anyhow::{Result, ensure};
 use serde_json::json;
+use sojourn_chaos_tests::cluster::WHOLE;
 use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::restore::restored;
+use sojourn_client::{Command, EraseOptions};
 
 const HOOK: &str = r#"
 each: body
@@ -20,14 +24,73 @@ link: [{ record: order, id: item.placed }]
 about: [{ record: order, id: item.of }]
 "#;
 
+async fn hook(shop: &Shop) -> Result<String> {
+    let files = Files::new()?;
+    let arguments = format!("shop --file {}", files.write("hook.yaml", HOOK)?);
+    put_hook(&shop.server.commands(), &arguments).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_script_for_0_2_0_spares_the_household() -> Result<()> {
+    let (shop, _sms) = open(Setup::default()).await?;
+    for keys in [
+        "email=cli@example.org",
+        "member=1 email=cli@example.org",
+        "member=2 email=cli@example.org",
+        "email=sdk@example.org",
+        "member=3 email=sdk@example.org",
+        "member=4 email=sdk@example.org",
+        "member=5 email=flat@example.org",
+        "member=6 email=flat@example.org",
+        "order=1 member=6 email=flat@example.org",
+        "member=7 email=solo@example.org",
+        "order=2 email=solo@example.org",
+    ] {
+        send(&shop.client, signal("shop.ordered", keys, keys)).await?;
+    }
+    run(
+        &shop,
+        0,
+        "customer erase email=cli@example.org --reason asked --yes",
+    )
+    .await?;
+    let (key, command) = (who("email=sdk@example.org"), Command::new("test", "asked"));
+    let patient = shop.client.with_deadline(WHOLE);
+    patient
+        .erase_customer(&key, &command, EraseOptions::default())
+        .await?;
+    // No record has this address as its key, so the request could mean either member.
+    let flat = "customer erase email=flat@example.org --reason asked --yes";
+    for command in [flat, "customer export email=flat@example.org"] {
+        says(&run(&shop, 1, command).await?, "member=6")?;
+    }
+    for member in 1..=6 {
+        run(&shop, 0, &format!("customer show member={member}")).await?;
+    }
+
+    // An erased member shows that the address was shared, but an erased order does not.
+    erase(&shop, "member=5").await?;
+    let found = erase(&shop, "email=flat@example.org --dry-run").await?;
+    ensure!(keys(&found, "possible") == "member=6 order=1", "{found}");
+    erase(&shop, "order=2").await?;
+    ensure!(keys(&erase(&shop, "email=solo@example.org").await?, "own") == "member=7");
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn people_who_share_an_address_are_listed_and_kept() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
     let (client, home) = (&shop.client, "email=home@example.org");
-    for key in ["", "member=1", "member=2", "order=1", "order=2"] {
+    for key in [
+        "", "member=1", "member=2", "order=1", "order=2", "trip=1", "trip=2",
+    ] {
         let both = format!("{key} {home}");
         send(client, signal("shop.ordered", both.trim(), both.trim())).await?;
     }
+    let refund = json!([{ "id": "anyones", "of": 9, "email": "home@example.org" }]);
+    post(&hook(&shop).await?, &[], &refund)
+        .await?
+        .with_status(200)?;
     let export = shop.server.run(["customer", "export", home]).await?;
     let lines = String::from_utf8(export.stdout)?;
     ensure!(
@@ -35,11 +98,19 @@ async fn people_who_share_an_address_are_listed_and_kept() -> Result<()> {
         "{lines}"
     );
     let receipt = erase(&shop, &format!("{home} --now")).await?;
-    ensure!(keys(&receipt, "own") == "order=1 order=2", "{receipt}");
+    ensure!(
+        keys(&receipt, "own") == "order=1 order=2 trip=1 trip=2",
+        "{receipt}"
+    );
     let id = receipt["id"].as_str().unwrap_or_default();
     let verify = format!("customer erasure {id} --wait 60 --verify {home}");
     let verified = run(&shop, 0, &verify).await?;
-    for text in ["2 other customers", "member=1", "member=2"] {
+    for text in [
+        "2 other customers",
+        "someone else's: 1",
+        "member=1",
+        "member=2",
+    ] {
         says(&verified, text)?;
     }
     run(&shop, 1, &format!("customer erase {home} --reason again")).await?;
@@ -75,12 +146,7 @@ async fn people_who_share_an_address_are_listed_and_kept() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     let (shop, _sms) = open(Setup::default()).await?;
-    let (cli, files) = (shop.server.commands(), Files::new()?);
-    let url = put_hook(
-        &cli,
-        &format!("shop --file {}", files.write("hook.yaml", HOOK)?),
-    )
-    .await?;
+    let (cli, url) = (shop.server.commands(), hook(&shop).await?);
     let details = json!({ "email": "ann@example.org", "phone": "+447700900123" });
     send(
         &shop.client,
@@ -94,6 +160,10 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
         { "id": "other-1", "of": 4, "amount": 70412 },
         { "id": "other-2", "of": 5, "member": 8, "email": "ann@example.org" },
         { "id": "other-3", "of": 6, "email": "joann@example.org" },
+        { "id": "other-7", "of": 7, "member_id": 8, "requested_by": 70412 },
+        { "id": "other-8", "of": 8, "approved_by": 70412 },
+        { "id": "other-9", "of": 9, "name": "Bo", "referrer": "ann@example.org" },
+        { "id": "list", "of": 10, "to": ["ann@example.org"], "items": ["hers-5"] },
     ]);
     let dropped = json!([
         { "id": "hers-4", "mail": "ann@example.org" },
@@ -111,10 +181,12 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
         .await?;
     let lines = String::from_utf8(export.stdout)?;
     ensure!(
-        (1..=4).all(|n| lines.contains(&format!("hers-{n}"))) && !lines.contains("other-"),
+        (1..=5).all(|n| lines.contains(&format!("hers-{n}"))) && !lines.contains("other-"),
         "{lines}"
     );
-    says(&String::from_utf8(export.stderr)?, "leaves out 3")?;
+    let notes = String::from_utf8(export.stderr)?;
+    says(&notes, "leaves out 6")?;
+    says(&notes, "In 1 of the hook events")?;
     says(
         &run(&shop, 0, "customer export email=cy@example.org").await?,
         "other-5",
@@ -125,19 +197,51 @@ async fn hook_events_are_exported_erased_and_verified_alike() -> Result<()> {
     let receipt = erase(&shop, "member=70412 --now").await?;
     let id = receipt["id"].as_str().unwrap_or_default();
     let verify = format!("customer erasure {id} --wait 60 --verify member=70412");
-    says(&run(&shop, 0, &verify).await?, "someone else's: 2")?;
+    says(&run(&shop, 0, &verify).await?, "someone else's: 4")?;
     says(
         &until_receipt(&cli, id, is_complete).await?.to_string(),
-        "kept 2 of the waiting",
+        "kept 4 of the waiting",
     )?;
     let (new, _) = restored(&place, Setup::default()).await?;
     new.client()?.cluster_begin_restored("test").await?;
     for server in [&shop.server, &new] {
         let kept = server.commands().json(&["hook", "events", "shop"]).await?;
         ensure!(
-            kept["waiting"] == 3 && !kept.to_string().contains("hers"),
+            kept["waiting"] == 5 && !kept.to_string().contains("hers"),
             "{kept}"
         );
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn level_9_erases_events_by_key_and_its_backups_take_later_erasures() -> Result<()> {
+    let server = start_on_kept("0.3.0").await?;
+    let (cli, files) = (server.commands(), Files::new()?);
+    let arguments = format!("refunds --file {}", files.write("hook.yaml", HOOK)?);
+    let events = json!([
+        { "id": "a", "of": 1, "requested_by": 70412 },
+        { "id": "b", "of": 2, "requested_by": 70413 },
+    ]);
+    post(&put_hook(&cli, &arguments).await?, &[], &events)
+        .await?
+        .with_status(200)?;
+    let erase = |key: &'static str| ["customer", "erase", key, "--reason", "asked", "--yes"];
+    cli.json(&erase("member=70412")).await?;
+    ensure!(cli.json(&["hook", "events", "refunds"]).await?["waiting"] == 1);
+
+    let place = server.scratch().join("backups").display().to_string();
+    cli.ends(0, &["backup", "now", "--to", &place]).await?;
+    cli.ends(0, &["cluster", "upgrade", "--finish"]).await?;
+    let receipt = cli
+        .json(&[&erase("member=70413")[..], &["--now"]].concat())
+        .await?;
+    let id = receipt["id"].as_str().unwrap_or_default();
+    until_receipt(&cli, id, |receipt| {
+        is_complete(receipt) || receipt["state"] == "action_needed"
+    })
+    .await?;
+    let (_new, summary) = restored(&place, Setup::default()).await?;
+    ensure!(summary["feature_level"] == 10, "{summary}");
     Ok(())
 }

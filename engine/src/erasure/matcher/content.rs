@@ -1,12 +1,13 @@
 //! Reads the identifiers and addresses in data of any shape: JSON with its keys, forms, URLs and free text.
 
-use super::{NOTABLE_BYTES, Term, is_unique, spellings};
+use super::{Match, NOTABLE_BYTES, Term, is_unique, spellings};
 use crate::catalog::address::normalize;
 use crate::erasure::fields::{self, Field, Holder};
 use crate::erasure::hashed_address;
 use serde_json::Value as Json;
 use sojourn_journey::phone::Phone;
 use std::borrow::Cow;
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How many levels of JSON or forms within strings are decoded.
@@ -24,6 +25,8 @@ pub(super) struct Address {
     pub hashes: Vec<String>,
     /// Whether it is clearly an address, and not a colleague's.
     pub is_evident: bool,
+    /// How the data relates to the person who has this address.
+    pub relation: Match,
 }
 
 /// Everything in some data that could identify a person.
@@ -31,9 +34,13 @@ pub(super) struct Address {
 pub struct Content {
     workspace: String,
     pub(super) identifiers: BTreeSet<u64>,
+    /// The values in fields for a person.
+    pub(super) personal: BTreeSet<u64>,
     pub(super) loose: BTreeSet<u64>,
     /// The terms of each field's name, and of its value under that name.
     pub(super) named: BTreeSet<(u64, u64)>,
+    /// The same, with the stem of each name.
+    pub(super) stems: BTreeSet<(u64, u64)>,
     pub(super) addresses: BTreeMap<String, Address>,
 }
 
@@ -63,9 +70,18 @@ impl Content {
             return self.add_json(names, &json, levels - 1);
         }
         if levels > 0 && text.contains('=') && !text.contains(char::is_whitespace) {
-            let query = text.split_once('?').map_or(text, |(_, query)| query);
+            let (path, query) = text.split_once('?').unwrap_or(("", text));
+            let mut bystander = None;
             for (name, value) in form_urlencoded::parse(query.as_bytes()) {
                 self.add_encoded(["", as_name(&name)], &value, levels - 1);
+                if fields::is_for_bystander(as_name(&name)) {
+                    bystander = Some(name);
+                }
+            }
+            // Reading the form again as plain text must not make a bystander its customer.
+            if let Some(name) = bystander {
+                self.add_text(names[1], path);
+                return self.add_text(&name, query);
             }
         }
         if !text.is_empty() {
@@ -94,14 +110,21 @@ impl Content {
         let workspace = &self.workspace;
         if let Some(stem) = fields::stem(name).or_else(|| fields::stem(outer)) {
             let named = Term::Named.of(workspace, &[&stem, text]);
-            self.identifiers.insert(named);
-            if !text.contains(['@', '+', ' ']) {
-                self.named
-                    .insert((Term::Name.of(workspace, &[name]), named));
+            if fields::stem(name).is_some() && fields::is_for_bystander(outer) {
+                self.loose.insert(named);
+            } else {
+                self.identifiers.insert(named);
+                if !text.contains(['@', '+', ' ']) {
+                    self.named
+                        .insert((Term::Name.of(workspace, &[name]), named));
+                }
+                if fields::is_person(&stem) && !fields::is_for_bystander(&stem) {
+                    self.personal.insert(Term::Personal.of(workspace, &[text]));
+                }
             }
-            if fields::is_person(&stem) {
-                self.identifiers
-                    .insert(Term::Personal.of(workspace, &[text]));
+            if !text.contains(['@', '+', ' ']) {
+                self.stems
+                    .insert((Term::Stem.of(workspace, &[&stem]), named));
             }
         }
         self.add_text(&format!("{outer}.{name}"), text);
@@ -109,6 +132,7 @@ impl Content {
 
     fn add_text(&mut self, name: &str, whole: &str) {
         let text = percent_decoded(whole);
+        let is_bystander = LazyCell::new(|| fields::is_for_bystander(name));
         let words = text.split(|c: char| !c.is_alphanumeric() && !"-_@".contains(c));
         // An identifier can contain punctuation, as `auth0|5f7c` does.
         let phrases = text.split(|c: char| c.is_whitespace() || "\"<>,;=&?".contains(c));
@@ -119,7 +143,7 @@ impl Content {
             .filter(|one| one.len() >= NOTABLE_BYTES)
         {
             self.loose.insert(Term::Loose.of(&self.workspace, &[value]));
-            if is_unique(value) {
+            if is_unique(value) && !*is_bystander {
                 self.identifiers
                     .insert(Term::Unique.of(&self.workspace, &[value]));
             }
@@ -127,20 +151,25 @@ impl Content {
         if !text.contains('@') && !has_enough_digits(&text) {
             return;
         }
+        let relation = if *is_bystander {
+            Match::Bystander
+        } else {
+            Match::Address
+        };
         let is_staff = fields::holder(name) == Holder::Staff;
         for address in Field::identifier(name, whole).addresses() {
             let is_evident = !is_staff && !address.contains('@');
-            self.add_address(address, is_evident);
+            self.add_address(address, is_evident, relation);
         }
         for address in emails(&text) {
-            self.add_address(address, !is_staff);
+            self.add_address(address, !is_staff, relation);
         }
         for number in numbers(&text) {
-            self.add_address(number, false);
+            self.add_address(number, false, relation);
         }
     }
 
-    fn add_address(&mut self, address: String, is_evident: bool) {
+    fn add_address(&mut self, address: String, is_evident: bool, relation: Match) {
         let workspace = &self.workspace;
         let known = self.addresses.entry(address).or_insert_with_key(|address| {
             let forms = spellings(address);
@@ -152,9 +181,11 @@ impl Content {
                     .map(|form| hashed_address(workspace, form))
                     .collect(),
                 is_evident,
+                relation,
             }
         });
         known.is_evident |= is_evident;
+        known.relation = known.relation.min(relation);
     }
 }
 

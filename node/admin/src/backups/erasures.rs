@@ -131,12 +131,10 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
     let mut due: Vec<Erasure> = known.chain(newer).collect();
     due.sort_by(|a, b| a.id.cmp(&b.id));
     for erasure in &due {
-        let mut erasure = restart(erasure.clone());
-        if !Feature::ErasureMatching.is_available_at(rest.level) {
-            (erasure.terms, erasure.separate) = (Vec::new(), Vec::new());
-            (erasure.others, erasure.doubtful_events) = (0, 0);
-        }
-        erasures.put(erasure);
+        erasures.put(restart(erasure.clone()));
+    }
+    if due.iter().any(needs_matching) {
+        rest.level = rest.level.max(Feature::ErasureMatching.min_level());
     }
     let mut hook_data = HookData::from_stored(std::mem::take(&mut rest.hook_data));
     hook_data.erase_offline(&due);
@@ -155,6 +153,11 @@ pub fn merge(catalog: &mut CatalogParts, newer: Vec<Erasure>, at: i64) -> Vec<Er
         *erasures = Erasures::default();
     }
     due
+}
+
+/// Whether an erasure has fields that the original cluster stored after reaching [`Feature::ErasureMatching`].
+fn needs_matching(erasure: &Erasure) -> bool {
+    !erasure.terms.is_empty() || erasure.others > 0 || erasure.doubtful_events > 0
 }
 
 /// An erasure as the restored cluster continues it: the new node has yet to purge, and the old ones are out of reach.

@@ -17,14 +17,30 @@ use tonic::Status;
 /// Adds to an erasure the hashes by which it recognises the person of these records.
 pub(super) fn note_terms(erasure: &mut Erasure, found: &Found, state: &CatalogState) {
     if Feature::ErasureMatching.is_available_at(state.cluster.level) {
-        let mut person = Person::erased_by(erasure);
-        for record in found
-            .values()
-            .filter(|record| record.erased_at < erasure.at)
-        {
-            person.extend(&record.terms, &[]);
+        add_terms(erasure, found);
+    }
+}
+
+fn add_terms(erasure: &mut Erasure, found: &Found) {
+    let mut person = Person::erased_by(erasure);
+    for record in found
+        .values()
+        .filter(|record| record.erased_at < erasure.at)
+    {
+        person.extend(&record.terms, &[]);
+    }
+    erasure.terms = person.terms();
+}
+
+/// Deletes a person's hook events during the request, if the feature level is too low to store their terms for later.
+pub(super) async fn erase_events_early(api: &PrivacyService, erasure: &Erasure, found: &Found) {
+    if erasure.terms.is_empty() {
+        let mut erasure = erasure.clone();
+        add_terms(&mut erasure, found);
+        // The erasure has started, so the request must not fail. Verification reports what remains.
+        if let Err(error) = erase_events(api, vec![erasure]).await {
+            tracing::warn!(%error, "an erased customer's waiting hook events could not be deleted");
         }
-        erasure.terms = person.terms();
     }
 }
 
@@ -46,10 +62,13 @@ pub(super) async fn erase_events(
 }
 
 fn is_named_after(person: &Person, workspace: &str, field: &v1::SignalField, until: i64) -> bool {
+    let find = |text: &str| person.find_in(&Content::of(workspace, text));
+    // A plain word at the top level, such as `admin`, is part of the schema even if it is also someone's key.
+    let is_word = |name: &str| name.chars().all(|c| c.is_alphabetic() || c == '_');
+    let path = field.path.as_str();
+    let (top, nested) = path.split_once(['.', '[']).unwrap_or((path, ""));
     field.last_seen <= until
-        && person
-            .find_in(&Content::of(workspace, &field.path))
-            .is_some()
+        && find(path).is_some_and(|how| how.is_certain() || !is_word(top) || find(nested).is_some())
 }
 
 /// Drops the fields that are named after erased people from this node's signal catalogue.
@@ -106,6 +125,33 @@ pub(super) fn verify(
                 "a field name of {} in the signal catalogue",
                 seen.r#type
             ));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_journey::signal::Identifier;
+
+    #[test]
+    fn a_key_that_is_a_plain_word_spares_top_level_fields() {
+        let mut person = Person::new("default");
+        person.add_identifier(&Identifier::new("user", "admin").unwrap());
+        for (path, expected) in [
+            ("admin", false),
+            ("admin.level", false),
+            ("seen.admin", true),
+        ] {
+            let field = v1::SignalField {
+                path: path.to_owned(),
+                ..Default::default()
+            };
+            assert_eq!(
+                is_named_after(&person, "default", &field, 0),
+                expected,
+                "{path}"
+            );
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Tells apart the people who share an address, by their identifiers.
 
-use sojourn_engine::erasure::is_thing;
+use sojourn_engine::erasure::matcher::Person;
+use sojourn_engine::erasure::names_person;
 use sojourn_proto::cluster::CarrierIdentity;
 use sojourn_proto::v1::Identifier;
 
@@ -17,6 +18,17 @@ fn overlap(one: &[Identifier], other: &[Identifier]) -> bool {
 }
 
 impl Member<'_> {
+    /// Whether the key clearly names a person, other than by an address.
+    pub fn is_person(&self) -> bool {
+        names_person(&self.key.name) && !self.identity.is_keyed_by_address
+    }
+
+    /// Whether an erased person had another value of an identifier that names this customer.
+    pub fn differs_from(&self, erased: &Person) -> bool {
+        let mut own = self.identity.stronger.iter();
+        own.any(|one| erased.has_other_value(&one.name, &one.value))
+    }
+
     fn is_linked_with(&self, other: &Member<'_>) -> bool {
         overlap(&self.identity.stronger, &other.identity.stronger)
     }
@@ -50,15 +62,11 @@ impl Member<'_> {
         others()
             .find_map(|other| self.conflict(other, all))
             .or_else(|| {
-                // A request for an existing key is about one customer, who can have several orders but not be several members.
+                // One person can have several orders but not be several members.
                 let name = &self.key.name;
-                let is_one_of_several =
-                    has_lost_one || others().any(|other| other.key.name == *name);
-                (named.is_some()
-                    && is_one_of_several
-                    && !is_thing(name)
-                    && !self.identity.is_keyed_by_address)
-                    .then(|| "separate customers share it".to_owned())
+                (has_lost_one
+                    || (self.is_person() && others().any(|other| other.key.name == *name)))
+                .then(|| "separate customers share it".to_owned())
             })
     }
 }

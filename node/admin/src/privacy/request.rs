@@ -91,7 +91,11 @@ pub(crate) async fn erase(
             if api.catalog.level().has(Feature::ErasureReview) {
                 note_omissions(&mut draft, &subject, &selection);
             }
-            (start(api, call, draft, &found).await?, Some(selection))
+            let started = start(api, call, draft.clone(), &found).await?;
+            if started.pseudonym == draft.pseudonym {
+                copies::erase_events_early(api, &started, &found).await;
+            }
+            (started, Some(selection))
         }
     };
     if started.pseudonym != draft.pseudonym {

@@ -17,6 +17,7 @@ use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{identifier, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::cluster::{CarrierIdentity, CarriersFound};
+use sojourn_proto::stored::Erasure;
 use sojourn_proto::v1::{self, FoundRecord, RecordMatch, RecordScope};
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::{Code, Status};
@@ -155,8 +156,9 @@ impl<'a> Subject<'a> {
             .of_record(&self.id())
             .next()
             .map(|earlier| earlier.at);
-        let holder_erased_at = self.holder_erased_at();
-        let separate = separate(&candidates, &identities, holder_erased_at);
+        let erased_holders = self.erased_holders();
+        let holder_erased_at = erased_holders.iter().map(|erasure| erasure.at).max();
+        let separate = separate(&candidates, &identities, &erased_holders);
         let named = candidates
             .iter()
             .find(|one| one.record.relation() == RecordMatch::Key);
@@ -231,14 +233,17 @@ impl<'a> Subject<'a> {
         .await
     }
 
-    /// When a customer who had this address was last erased.
-    fn holder_erased_at(&self) -> Option<i64> {
+    /// The latest erasures of customers who had this address.
+    fn erased_holders(&self) -> Vec<Erasure> {
+        let Some(address) = address_of(&self.identifier) else {
+            return Vec::new();
+        };
         let state = self.api.catalog.state();
-        let hashes = records::hashes(&state, self.workspace, &address_of(&self.identifier)?);
+        let hashes = records::hashes(&state, self.workspace, &address);
         let latest = hashes
             .iter()
-            .filter_map(|hash| state.erasures.of_address(hash).next());
-        latest.map(|erasure| erasure.at).max()
+            .flat_map(|hash| state.erasures.of_address(hash).take(CUSTOMERS_PER_ADDRESS));
+        latest.collect()
     }
 
     /// The customer whose key the identifier is, or with whom it is linked.
@@ -392,7 +397,7 @@ pub(super) fn name(record: &FoundRecord) -> String {
 fn separate(
     candidates: &[Candidate],
     identities: &BTreeMap<String, CarrierIdentity>,
-    holder_erased_at: Option<i64>,
+    erased_holders: &[Erasure],
 ) -> BTreeMap<String, String> {
     let unknown = CarrierIdentity::default();
     let certain = candidates.iter().filter(|one| is_certain(&one.record));
@@ -411,7 +416,14 @@ fn separate(
         .zip(&members)
         .filter(|(_, member)| !member.is_named);
     let reasons = others.filter_map(|(one, member)| {
-        let has_lost_one = holder_erased_at.is_some_and(|at| one.since < at);
+        let mut later = erased_holders
+            .iter()
+            .filter(|erasure| one.since < erasure.at);
+        let has_lost_one = later.any(|erasure| match erasure.terms.is_empty() {
+            // The kind of key is unknown, so spare the member if the request has another record to cover.
+            true => member.is_person() && members.iter().any(|other| other.is_named),
+            false => member.differs_from(&Person::erased_by(erasure)),
+        });
         Some((one.id.clone(), member.why_separate(&members, has_lost_one)?))
     });
     reasons.collect()

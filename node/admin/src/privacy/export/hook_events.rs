@@ -20,15 +20,16 @@ impl HookExport {
     /// The lines, and a note for each hook with events that were left out. Blocks.
     pub fn run(&self, state: &CatalogState) -> (Vec<String>, Vec<String>) {
         let (mut lines, mut left_out, mut room) = (Vec::new(), Vec::new(), EXPORTED_BYTES);
+        let mut shortened = 0;
         for kept in state.hook_data.events(&self.workspace) {
             let Some(how) = kept.concerns(&self.person) else {
                 continue;
             };
             // A request can be doubtful as a whole, and still have an item that is clearly theirs.
-            let content = self.content(&kept.event).filter(|part| {
+            let content = self.content(&kept.event).filter(|(part, _)| {
                 self.is_theirs(how) || (kept.event.request.is_some() && self.is_in(part))
             });
-            let line = content.map(|mut line| {
+            let line = content.map(|(mut line, is_whole)| {
                 line["kind"] = "hook_event".into();
                 line["hook"] = kept.hook.into();
                 line["state"] = if kept.is_waiting {
@@ -38,10 +39,11 @@ impl HookExport {
                 }
                 .into();
                 line["received_at"] = Time(kept.event.at).to_string().into();
-                line.to_string()
+                (line.to_string(), is_whole)
             });
-            match line.filter(|line| line.len() <= room) {
-                Some(line) => {
+            match line.filter(|(line, _)| line.len() <= room) {
+                Some((line, is_whole)) => {
+                    shortened += usize::from(!is_whole);
                     room -= line.len();
                     lines.push(line);
                 }
@@ -55,7 +57,13 @@ impl HookExport {
                  exceed the size limit. Review them with `sojourn hook events {hook}`."
             )
         });
-        (lines, notes.collect())
+        let shortened = (shortened > 0).then(|| {
+            format!(
+                "In {shortened} of the hook events, the export omits list items that do not name the customer. Review \
+                 them with `sojourn hook events`."
+            )
+        });
+        (lines, notes.chain(shortened).collect())
     }
 
     fn is_theirs(&self, how: Match) -> bool {
@@ -72,38 +80,45 @@ impl HookExport {
             .is_some_and(|how| self.is_theirs(how))
     }
 
-    /// The person's part of an event; `None` if it cannot be separated from other people's.
-    fn content(&self, event: &KeptEvent) -> Option<Json> {
-        let content = match (&event.request, &event.signal) {
+    /// The person's part of an event, and whether that is all of it; `None` if it cannot be separated from other people's.
+    fn content(&self, event: &KeptEvent) -> Option<(Json, bool)> {
+        let (is_whole, content) = match (&event.request, &event.signal) {
             (Some(request), _) => {
                 let mut body = parse(&request.body);
                 let has_rows = body.as_str().is_some_and(|text| text.trim().contains('\n'));
                 if !self.narrow(&mut body) && (request.events > 1 || has_rows) {
                     return None;
                 }
-                json!({ "query": request.query, "body": body })
+                (
+                    body == parse(&request.body),
+                    json!({ "query": request.query, "body": body }),
+                )
             }
             (None, signal) => {
                 let signal = signal.as_ref()?;
                 let mut data = parse(&signal.data);
                 self.narrow(&mut data);
-                json!({ "id": signal.id, "type": signal.r#type, "data": data, "attributes": parse(&signal.attributes) })
+                (
+                    data == parse(&signal.data),
+                    json!({ "id": signal.id, "type": signal.r#type, "data": data, "attributes": parse(&signal.attributes) }),
+                )
             }
         };
         self.person
             .is_alone_in(&self.read(&content))
-            .then_some(content)
+            .then_some((content, is_whole))
     }
 
-    /// Reduces each list that has the person to their items, and drops the lists beside it. Returns whether there was one.
+    /// Reduces each list that has the person to their items. Returns whether one was a batch, rather than plain values
+    /// such as recipients. The lists beside a batch are dropped.
     fn narrow(&self, json: &mut Json) -> bool {
         match json {
             Json::Array(items) if items.iter().any(|item| self.is_in(item)) => {
                 items.retain(|item| self.is_in(item));
-                for item in items {
+                for item in items.iter_mut() {
                     self.narrow(item);
                 }
-                true
+                items.iter().any(|item| item.is_object() || item.is_array())
             }
             Json::Object(object) => {
                 let mut is_batch = false;
