@@ -177,94 +177,90 @@ test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, a
   expect(user.errors).toEqual([]);
 });
 
-test(
-  "a newsletter is scheduled for Tuesday at 9:00 local time, and reaches each time zone in its turn",
-  { tags: ["slow"] },
-  async () => {
-    const workspace = `newsletter-${run}`;
-    await putTemplate(workspace, "newsletter", "This week’s news");
-    const reader = (name: string, zone: string) => person(name, { newsletter: true, time_zone: zone });
-    await send(
-      api,
-      [
-        reader("tokyo", "Asia/Tokyo"),
-        reader("lima", "America/Lima"),
-        reader("auckland", "Pacific/Auckland"),
-        reader("gone", "Asia/Tokyo"),
-        person("other", { newsletter: false, time_zone: "Asia/Tokyo" }),
-        { who: address("gone"), type: "email.unsubscribed" },
-      ],
-      workspace,
-    );
-    await audiences.put({ workspace, text: "audience: readers\nwhen: customer.newsletter == true\n", actor: "Ada" });
-    await expect
-      .poll(async () => (await audiences.get({ workspace, name: "readers" })).audience?.state)
-      .toBe(AudienceState.READY);
-    const { user, page } = await blankCanvas(workspace);
-    await user.open(`/w/${workspace}/journeys`);
-    await user.link("Broadcasts").click();
-    await user.link("Create a broadcast").click();
-    await choose(page, "Audience", "Readers (4 members)");
-    await inspect(user, "step-audience");
-    await button(page, "Next").click();
-    await choose(page, "Template", "Newsletter");
-    await user.sees("This week’s news");
-    await inspect(user, "step-message");
-    await button(page, "Next").click();
-    await page.getByLabel("At each customer’s local time").check();
-    const tuesday = wallTime(Date.now() + (16 - new Date().getUTCDay()) * DAY).slice(0, 10);
-    await enter(page, "Date", tuesday);
-    await enter(page, "Time of day", "09:00");
-    await user.sees(/^Tuesday.* at 09:00, in each customer’s time zone/);
-    await inspect(user, "step-time");
-    await button(page, "Next").click();
-    await user.sees("3 of 4 members will be contacted");
-    await user.sees("1 Unsubscribed");
-    expect(await field(page, "Maximum audience size").inputValue()).toBe("14");
-    await inspect(user, "step-review");
-    await enter(page, "Maximum audience size", "3");
-    await user.sees("The audience already has 4 members.");
-    expect(await button(page, "Schedule for 3 customers").isDisabled()).toBe(true);
-    await enter(page, "Maximum audience size", "5");
-    await button(page, "Schedule for 3 customers").click();
-    const control = async (verb: string) => {
-      await button(page, `${verb}…`).click();
-      await button(page, `${verb} broadcast`).click();
-    };
-    await control("Pause");
-    await control("Resume");
-    await button(page, "Pause…").waitFor();
-    expect(await audiences.getBroadcast({ workspace, name: `newsletter-${tuesday}` })).toMatchObject({
-      state: BroadcastState.SCHEDULED,
-      content: { audience: "readers", template: "newsletter", at: `${tuesday}T09:00`, local: true },
-      atMost: 5n,
-    });
-    await control("Cancel");
-    await user.sees("Nothing was sent.");
+test("a newsletter is scheduled for Tuesday at 9:00 local time, and reaches each time zone in its turn", async () => {
+  const workspace = `newsletter-${run}`;
+  await putTemplate(workspace, "newsletter", "This week’s news");
+  const reader = (name: string, zone: string) => person(name, { newsletter: true, time_zone: zone });
+  await send(
+    api,
+    [
+      reader("tokyo", "Asia/Tokyo"),
+      reader("lima", "America/Lima"),
+      reader("auckland", "Pacific/Auckland"),
+      reader("gone", "Asia/Tokyo"),
+      person("other", { newsletter: false, time_zone: "Asia/Tokyo" }),
+      { who: address("gone"), type: "email.unsubscribed" },
+    ],
+    workspace,
+  );
+  await audiences.put({ workspace, text: "audience: readers\nwhen: customer.newsletter == true\n", actor: "Ada" });
+  await expect
+    .poll(async () => (await audiences.get({ workspace, name: "readers" })).audience?.state)
+    .toBe(AudienceState.READY);
+  const { user, page } = await blankCanvas(workspace);
+  await user.open(`/w/${workspace}/journeys`);
+  await user.link("Broadcasts").click();
+  await user.link("Create a broadcast").click();
+  await choose(page, "Audience", "Readers (4 members)");
+  await inspect(user, "step-audience");
+  await button(page, "Next").click();
+  await choose(page, "Template", "Newsletter");
+  await user.sees("This week’s news");
+  await inspect(user, "step-message");
+  await button(page, "Next").click();
+  await page.getByLabel("At each customer’s local time").check();
+  const tuesday = wallTime(Date.now() + (16 - new Date().getUTCDay()) * DAY).slice(0, 10);
+  await enter(page, "Date", tuesday);
+  await enter(page, "Time of day", "09:00");
+  await user.sees(/^Tuesday.* at 09:00, in each customer’s time zone/);
+  await inspect(user, "step-time");
+  await button(page, "Next").click();
+  await user.sees("3 of 4 members will be contacted");
+  await user.sees("1 Unsubscribed");
+  expect(await field(page, "Maximum audience size").inputValue()).toBe("14");
+  await inspect(user, "step-review");
+  await enter(page, "Maximum audience size", "3");
+  await user.sees("The audience already has 4 members.");
+  expect(await button(page, "Schedule for 3 customers").isDisabled()).toBe(true);
+  await enter(page, "Maximum audience size", "5");
+  await button(page, "Schedule for 3 customers").click();
+  const control = async (verb: string) => {
+    await button(page, `${verb}…`).click();
+    await button(page, `${verb} broadcast`).click();
+  };
+  await control("Pause");
+  await control("Resume");
+  await button(page, "Pause…").waitFor();
+  expect(await audiences.getBroadcast({ workspace, name: `newsletter-${tuesday}` })).toMatchObject({
+    state: BroadcastState.SCHEDULED,
+    content: { audience: "readers", template: "newsletter", at: `${tuesday}T09:00`, local: true },
+    atMost: 5n,
+  });
+  await control("Cancel");
+  await user.sees("Nothing was sent.");
 
-    // The test cannot wait for Tuesday, so this one is due in a few seconds in Tokyo.
-    const due = Date.now() + 20_000;
-    await user.open(
-      `/w/${workspace}/new-broadcast#step=review&audience=readers&template=newsletter&at=${wallTime(due, 9)}&local=yes`,
-    );
-    await user.sees("1 Their local time has passed");
-    await button(page, "Schedule for 2 customers").click();
-    await expect.poll(() => recipients(workspace)).toEqual(["tokyo"]);
-    expect(Date.now()).toBeGreaterThan(due - 1_000);
-    await user.sees("3 of 4 done");
-    expect(await page.getByRole("region", { name: "Results" }).locator("dl").textContent()).toMatch(
-      /^Sent1.*Waiting1 Skipped2 Failed0/,
-    );
-    await inspect(user, "broadcast");
-    await control("Cancel");
-    await user.sees("4 of 4 done");
-    await user.link("Broadcasts").click();
-    await page.getByRole("row").nth(2).waitFor();
-    await inspect(user, "broadcasts");
-    expect(await recipients(workspace)).toEqual(["tokyo"]);
-    expect(user.errors).toEqual([]);
-  },
-);
+  // The test cannot wait for Tuesday, so this one is due in a few seconds in Tokyo.
+  const due = Date.now() + 20_000;
+  await user.open(
+    `/w/${workspace}/new-broadcast#step=review&audience=readers&template=newsletter&at=${wallTime(due, 9)}&local=yes`,
+  );
+  await user.sees("1 Their local time has passed");
+  await button(page, "Schedule for 2 customers").click();
+  await expect.poll(() => recipients(workspace)).toEqual(["tokyo"]);
+  expect(Date.now()).toBeGreaterThan(due - 1_000);
+  await user.sees("3 of 4 done");
+  expect(await page.getByRole("region", { name: "Results" }).locator("dl").textContent()).toMatch(
+    /^Sent1.*Waiting1 Skipped2 Failed0/,
+  );
+  await inspect(user, "broadcast");
+  await control("Cancel");
+  await user.sees("4 of 4 done");
+  await user.link("Broadcasts").click();
+  await page.getByRole("row").nth(2).waitFor();
+  await inspect(user, "broadcasts");
+  expect(await recipients(workspace)).toEqual(["tokyo"]);
+  expect(user.errors).toEqual([]);
+});
 
 test("people are congratulated on their birthday, in their own time zone", { tags: ["slow"] }, async () => {
   const workspace = `birthday-${run}`;

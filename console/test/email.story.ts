@@ -92,80 +92,76 @@ test("a template is previewed for a customer as the server renders it, and a tes
   expect(user.errors).toEqual([]);
 });
 
-test(
-  "a layout and a template are written with the toolbar, and the journey sends what the preview showed",
-  { tags: ["slow"] },
-  async () => {
-    const workspace = `toolbar-${run}`;
-    await send(api, [{ who: "ann@example.com", type: "crm.synced", attributes: { city: "Oslo" } }], workspace);
-    const user = await visit(workspace, "templates");
-    const { page } = user;
-    const field = (label: string) => page.getByLabel(label, { exact: true });
-    const tool = (name: string) =>
-      page.getByRole("group", { name: "Formatting" }).getByRole("button", { name, exact: true });
-    await user.click(user.button("New layout…"));
-    await user.type("Brand\n");
-    await field("Header").fill("Acme Outdoor");
-    await field("Brand colour").fill("teal");
-    await user.click(user.button("Save layout"));
-    await field("Brand colour").and(page.locator("[aria-invalid=true]")).waitFor();
-    await field("Brand colour").fill("#0f766e");
-    await field("From").fill("Acme <hello@acme.example>");
-    await htmlPart(user).getByText("Acme Outdoor").waitFor();
-    expect(await user.barriers()).toEqual([]);
-    await user.click(user.button("Save layout"));
-    await user.sees("Layout brand saved");
+test("a layout and a template are written with the toolbar, and the journey sends what the preview showed", async () => {
+  const workspace = `toolbar-${run}`;
+  await send(api, [{ who: "ann@example.com", type: "crm.synced", attributes: { city: "Oslo" } }], workspace);
+  const user = await visit(workspace, "templates");
+  const { page } = user;
+  const field = (label: string) => page.getByLabel(label, { exact: true });
+  const tool = (name: string) =>
+    page.getByRole("group", { name: "Formatting" }).getByRole("button", { name, exact: true });
+  await user.click(user.button("New layout…"));
+  await user.type("Brand\n");
+  await field("Header").fill("Acme Outdoor");
+  await field("Brand colour").fill("teal");
+  await user.click(user.button("Save layout"));
+  await field("Brand colour").and(page.locator("[aria-invalid=true]")).waitFor();
+  await field("Brand colour").fill("#0f766e");
+  await field("From").fill("Acme <hello@acme.example>");
+  await htmlPart(user).getByText("Acme Outdoor").waitFor();
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Save layout"));
+  await user.sees("Layout brand saved");
 
-    await user.click(user.link("All templates"));
-    await user.link("Brand").waitFor();
-    await user.click(user.button("New template…"));
-    await user.type("Spring sale\n");
-    await field("Subject").fill("Spring in");
-    await field("Insert field").first().selectOption("customer.city");
-    await field("Preheader").fill("Three days only");
-    await field("From").fill("Maya");
-    await user.click(tool("Bold"));
-    await user.type("Tents are 20% off");
-    await page.keyboard.press("Control+End");
-    await user.click(tool("Button"));
-    await user.type("Shop now");
-    await user.press("Tab");
-    await user.type("shop.example/sale?code={{ vars.code }}\n");
-    await field("Sample code").fill("A 1");
-    const button = htmlPart(user).getByRole("link", { name: "Shop now" });
-    await expect.poll(() => button.getAttribute("href")).toBe("https://shop.example/sale?code=A%201");
-    expect(await button.evaluate((link) => getComputedStyle(link).backgroundColor)).toBe("rgb(15, 118, 110)");
-    await user.sees("Maya <hello@acme.example>");
-    expect(await user.barriers()).toEqual([]);
-    await user.click(user.button("Save template"));
-    await user.sees("Template spring_sale saved");
+  await user.click(user.link("All templates"));
+  await user.link("Brand").waitFor();
+  await user.click(user.button("New template…"));
+  await user.type("Spring sale\n");
+  await field("Subject").fill("Spring in");
+  await field("Insert field").first().selectOption("customer.city");
+  await field("Preheader").fill("Three days only");
+  await field("From").fill("Maya");
+  await user.click(tool("Bold"));
+  await user.type("Tents are 20% off");
+  await page.keyboard.press("Control+End");
+  await user.click(tool("Button"));
+  await user.type("Shop now");
+  await user.press("Tab");
+  await user.type("shop.example/sale?code={{ vars.code }}\n");
+  await field("Sample code").fill("A 1");
+  const button = htmlPart(user).getByRole("link", { name: "Shop now" });
+  await expect.poll(() => button.getAttribute("href")).toBe("https://shop.example/sale?code=A%201");
+  expect(await button.evaluate((link) => getComputedStyle(link).backgroundColor)).toBe("rgb(15, 118, 110)");
+  await user.sees("Maya <hello@acme.example>");
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button("Save template"));
+  await user.sees("Template spring_sale saved");
 
-    const sale = `journey: sale
+  const sale = `journey: sale
 variables: { code: { from: signal.data.code } }
 entry: [{ on: sale.began }]
 stages: [{ stage: sent, end: done }]
 `;
-    await publish(api, sale, "Ada", workspace);
-    await user.click(user.button("Use in a journey…"));
-    await user.click(user.link("Sale"));
-    await user.click(user.button("Send it in Sent"));
-    await user.click(user.button("Publish…"));
-    await user.click(user.button("Publish version 2"));
-    await user.sees("Version 2 is live");
-    await send(api, [{ who: "ann@example.com", type: "sale.began", data: { code: "B2" } }], workspace);
-    await subjects(workspace).toEqual(["Spring in Oslo"]);
-    await user.open(`/w/${workspace}/inbox`);
-    await user.sees("Three days only");
-    await user.click(user.button("Plain text"));
-    expect(await page.locator("pre").textContent()).toMatch(
-      /^Acme Outdoor\n\nDear there,\n\nTents are 20% off\n\nShop now: https:\/\/shop\.example\/sale\?code=B2\n\nYour postal address\nUnsubscribe \(/,
-    );
-    await user.open(`/w/${workspace}/templates/spring_sale`);
-    await user.click(user.button("Use the latest customer"));
-    await expect.poll(() => button.getAttribute("href")).toBe("https://shop.example/sale?code=B2");
-    expect(user.errors).toEqual([]);
-  },
-);
+  await publish(api, sale, "Ada", workspace);
+  await user.click(user.button("Use in a journey…"));
+  await user.click(user.link("Sale"));
+  await user.click(user.button("Send it in Sent"));
+  await user.click(user.button("Publish…"));
+  await user.click(user.button("Publish version 2"));
+  await user.sees("Version 2 is live");
+  await send(api, [{ who: "ann@example.com", type: "sale.began", data: { code: "B2" } }], workspace);
+  await subjects(workspace).toEqual(["Spring in Oslo"]);
+  await user.open(`/w/${workspace}/inbox`);
+  await user.sees("Three days only");
+  await user.click(user.button("Plain text"));
+  expect(await page.locator("pre").textContent()).toMatch(
+    /^Acme Outdoor\n\nDear there,\n\nTents are 20% off\n\nShop now: https:\/\/shop\.example\/sale\?code=B2\n\nYour postal address\nUnsubscribe \(/,
+  );
+  await user.open(`/w/${workspace}/templates/spring_sale`);
+  await user.click(user.button("Use the latest customer"));
+  await expect.poll(() => button.getAttribute("href")).toBe("https://shop.example/sale?code=B2");
+  expect(user.errors).toEqual([]);
+});
 
 test("a template gets a language as a tab, and an earlier revision is restored", async () => {
   const workspace = `languages-${run}`;

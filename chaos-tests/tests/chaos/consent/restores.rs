@@ -204,7 +204,6 @@ async fn later_changes_survive_restores_and_a_rehearsal_lifts_nothing() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
 async fn the_log_catches_up_after_an_outage_and_its_damage_is_reported() -> Result<()> {
     let mut shop = Shop::open(setup()).await?;
     let place = shop.server.scratch().join("backups").display().to_string();

@@ -2,14 +2,19 @@
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
+use sojourn_chaos_tests::cluster::WHOLE;
 use sojourn_chaos_tests::invariants::{
     applied_at_most_once, events, stages, timeline, timers_are_neither_lost_nor_early,
 };
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::scale::scaled;
+use sojourn_chaos_tests::wait::until;
+use sojourn_client::Client;
 use sojourn_client::wire::event::What;
-use sojourn_client::wire::{Execution, Status, TimerKind};
+use sojourn_client::wire::{Status, TimerKind};
 use std::time::Duration;
+
+const SECOND: i64 = 1_000_000;
 
 /// Every kind of timer, as one journey each: some are due while the server is down, some after it is back.
 const JOURNEYS: [(&str, &str); 8] = [
@@ -59,6 +64,15 @@ async fn started() -> Result<Server> {
     Ok(server)
 }
 
+/// The earliest timer of the customers who are named after the journeys.
+async fn next_due(client: &Client) -> Result<Option<i64>> {
+    let mut timers = Vec::new();
+    for (name, _) in JOURNEYS {
+        timers.extend(execution(client, &customer(name), name).await?.timers);
+    }
+    Ok(timers.iter().map(|timer| timer.due).min())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Result<()> {
     let mut server = started().await?;
@@ -76,7 +90,21 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
     server.kill()?;
     server.faults()?.skip(Duration::from_hours(1))?;
     server.again().await?;
-    server.faults()?.skip(Duration::from_hours(7))?;
+    // Each later timer's last seconds pass normally, so that it could fire early.
+    for _timer in 0..20 {
+        let Some(due) = next_due(&client).await? else {
+            break;
+        };
+        if due > server.faults()?.now()? + 600 * SECOND {
+            server.kill()?;
+            server.faults()?.skip_to(due - 2 * SECOND)?;
+            server.again().await?;
+        }
+        until("the timer fires", WHOLE, async || {
+            Ok((next_due(&client).await? != Some(due)).then_some(()))
+        })
+        .await?;
+    }
 
     for (name, wanted) in [
         ("soon", "end"),
@@ -105,21 +133,14 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
     })
     .await?;
     ensure!(stalled.stage == "one" && stalled.status() == Status::Active);
-    let rhythm = customer("rhythm");
-    let next_repeat = |e: &Execution| {
-        let repeat = e.timers.iter().find(|t| t.kind() == TimerKind::Repeat);
-        repeat.map(|timer| timer.due)
-    };
-    for _round in 0..4 {
-        let now = server.faults()?.now()?;
-        let has_fired = |e: &Execution| next_repeat(e).is_none_or(|due| due > now);
-        let run = until_execution(&client, &rhythm, "rhythm", "has repeated", has_fired).await?;
-        let Some(due) = next_repeat(&run) else { break };
-        server.kill()?;
-        server.faults()?.skip_to(due)?;
-        server.again().await?;
-    }
-    ensure!(next_repeat(&execution(&client, &rhythm, "rhythm").await?).is_none());
+    until_execution(
+        &client,
+        &customer("rhythm"),
+        "rhythm",
+        "repeats no more",
+        |e| e.timers.iter().all(|t| t.kind() != TimerKind::Repeat),
+    )
+    .await?;
     let clock = server.faults()?;
 
     for (name, _) in JOURNEYS {

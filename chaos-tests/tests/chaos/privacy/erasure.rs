@@ -329,7 +329,6 @@ async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow"]
 async fn a_node_that_is_removed_unpurged_needs_an_operator() -> Result<()> {
     let setup = Setup {
         shards: 1,

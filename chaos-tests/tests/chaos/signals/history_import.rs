@@ -172,7 +172,7 @@ async fn history_rebuilds_state_and_only_the_present_sends_mail() -> Result<()> 
         e.owed.is_empty()
     })
     .await?;
-    server.faults()?.skip_to(soon)?;
+    server.faults()?.skip_to(soon - 6 * SECOND)?;
     expect_mail(&relay, &["live Welcome", "never Thanks", "recent Lapsed"]).await?;
     let recent = execution(&client, &customer("recent"), "trial").await?;
     ensure!(recent.entered_at >= soon, "{recent:?}");
