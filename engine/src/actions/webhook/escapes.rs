@@ -75,11 +75,10 @@ fn hex(text: &str, digits: usize) -> Option<(u16, &str)> {
 fn after_ampersand(text: &str) -> Option<(char, &str)> {
     let start = &text[..text.floor_char_boundary(REFERENCE_BYTES)];
     // Within a URL, the reference's own punctuation is encoded too.
-    let encoded = start.split_once("%3B").or_else(|| start.split_once("%3b"));
-    if let Some((name, after)) = encoded
-        && let Some((read, "")) = entities::reference(&(name.replace("%23", "#") + ";"))
+    if let Some(end) = start.to_ascii_lowercase().find("%3b")
+        && let Some((read, "")) = entities::reference(&(start[..end].replace("%23", "#") + ";"))
     {
-        return Some((read.parse().ok()?, &text[start.len() - after.len()..]));
+        return Some((read.parse().ok()?, &text[end + "%3b".len()..]));
     }
     let (read, after) = entities::reference(start)?;
     Some((read.parse().ok()?, &text[start.len() - after.len()..]))
