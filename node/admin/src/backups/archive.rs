@@ -116,13 +116,17 @@ impl Archive {
 
     /// Makes a node encrypt what it adds between backups for the key of the newest backup, which the node need not have.
     /// If that backup is unencrypted, the node's own key applies only to its scheduled location.
-    pub(super) async fn adopt_key(&mut self, is_scheduled: bool) -> Result<(), BackupError> {
-        let newest = self.newest().await?;
-        self.recipient = match newest.and_then(|backup| backup.encrypted_for) {
-            Some(key) => Some(Recipient::parse(&key).ok_or_else(|| self.unusable_key())?),
+    /// Returns that backup's public key.
+    pub(super) async fn adopt_key(
+        &mut self,
+        is_scheduled: bool,
+    ) -> Result<Option<String>, BackupError> {
+        let key = self.newest().await?.and_then(|backup| backup.encrypted_for);
+        self.recipient = match &key {
+            Some(key) => Some(Recipient::parse(key).ok_or_else(|| self.unusable_key())?),
             None => self.keys.recipient().filter(|_| is_scheduled),
         };
-        Ok(())
+        Ok(key)
     }
 
     fn unusable_key(&self) -> BackupError {

@@ -35,16 +35,23 @@ pub async fn record_at(
     let is_scheduled = scheduled.is_some_and(|location| location.name() == place);
     let key_file = plan.key_file.as_deref();
     let mut archive = Archive::open(place, is_scheduled, plan.credentials, key_file)?;
-    archive.adopt_key(is_scheduled).await?;
+    let mut key = archive.adopt_key(is_scheduled).await?;
     if !is_scheduled && archive.oldest_of(cluster).await?.is_none() {
         return Err(BackupError::Store(format!(
             "{place} has no backup of this cluster"
         )));
     }
-    for erasure in erasures {
-        archive.write_message(&name_of(erasure), erasure).await?;
+    loop {
+        for erasure in erasures {
+            archive.write_message(&name_of(erasure), erasure).await?;
+        }
+        // A backup that changed the key meanwhile may have missed these files.
+        let newest = archive.adopt_key(is_scheduled).await?;
+        if newest == key {
+            return Ok(());
+        }
+        key = newest;
     }
-    Ok(())
 }
 
 /// Encrypts a location's erasures for its new key. They outlive every backup, so they would otherwise stay unencrypted, or

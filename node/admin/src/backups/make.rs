@@ -144,6 +144,12 @@ pub async fn make(
         place: archive.name.clone(),
     });
     let mut warnings = Vec::new();
+    // Until the manifest named the new key, nodes still wrote erasures without it.
+    if is_new_key && let Err(error) = super::erasures::encrypt_again(archive).await {
+        warnings.push(format!(
+            "recent erasures may not be encrypted for the new key: {error}"
+        ));
+    }
     if let Err(error) = client
         .backup_finish(v1::FinishBackupRequest { session, made })
         .await
