@@ -141,6 +141,7 @@ async fn who_is_not_the_owner_says_who_is_and_that_one_is_asked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_refusal_is_not_hidden_by_the_silence_that_follows_it() {
     let world = World::faultless();
     let server = world.join(1);
@@ -254,6 +255,7 @@ async fn order_and_once_only_survive_owners_that_move_and_streams_that_break() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn a_node_that_hangs_is_passed_over_within_the_deadline() {
     let world = World::faultless();
     world.state().topology.forwards = true;

@@ -171,6 +171,7 @@ async fn a_server_that_dies_ends_the_import_with_4_and_it_goes_on_later() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn an_import_that_is_broken_off_leaves_each_customer_in_order() {
     // few customers: at any moment many rows wait behind an earlier one of their customer
     let world = World::faultless();

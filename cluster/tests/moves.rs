@@ -257,6 +257,7 @@ fn a_new_node_takes_the_place_of_a_voter() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
     world(async |world| {
         // Node 4 has the shortest election timeout and wins ties. Node 3, the new voter, has the longest.

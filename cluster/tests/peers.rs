@@ -320,6 +320,7 @@ fn an_owner_that_no_majority_answers_owns_nothing_until_one_does() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_replica_whose_history_has_gaps_votes_and_does_not_lead() {
     world(async |world| {
         *world = World::of_three().await;

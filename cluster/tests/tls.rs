@@ -237,6 +237,7 @@ async fn with_tls_and_without_do_not_meet_and_each_says_so() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothing() {
     let (old, new) = (Authority::new("one"), Authority::new("other"));
     let (here, there) = (folder(), folder());

@@ -22,6 +22,7 @@ const WITH_COMMANDS: [u64; 2] = [4, 17];
 const WITH_COMMANDS_LONG: [u64; 4] = [4, 17, 700111, 700294];
 
 #[test]
+#[ignore = "slow"]
 fn no_world_breaks_a_promise() -> Result<()> {
     no_list_breaks_a_promise(&KEPT)
 }

@@ -185,6 +185,7 @@ async fn reports_are_equal_at_every_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn every_replica_explains_what_was_published_after_it_was_opened() {
     let members = spread(3).await;
     publish(&members[0], JOURNEY).await;

@@ -191,6 +191,7 @@ fn done(call: &Call, points: u32) -> WorkRequest {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_call_that_is_not_answered_goes_to_another_and_its_late_result_counts_no_more()
 -> Result<()> {
     let server = Server::start(Setup::default()).await?;

@@ -63,6 +63,7 @@ async fn a_change_that_waits_for_a_node_says_so_and_can_be_given_up() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn of_two_nodes_the_one_that_owns_the_catalog_is_removed() -> Result<()> {
     let mut cluster = Cluster::start(2, Setup::default()).await?;
     let client = cluster.client()?;

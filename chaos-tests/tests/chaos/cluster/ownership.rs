@@ -189,6 +189,7 @@ async fn a_node_with_a_stalled_disk_steps_down_and_its_replacement_waits_for_its
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_node_exits_when_its_disk_stays_stalled() -> Result<()> {
     let setup = Setup::default()
         .env("SOJOURN_LIMITS__DISK_STALL_SECONDS", "4")

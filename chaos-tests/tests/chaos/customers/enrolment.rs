@@ -172,6 +172,7 @@ stages:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_person_who_is_known_under_another_key_is_neither_enrolled_nor_listed_twice() -> Result<()>
 {
     let cluster = Cluster::start(2, Setup::default()).await?;

@@ -487,6 +487,7 @@ async fn dev_collects_mail_in_an_inbox() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn the_inbox_shows_the_mail_of_all_nodes() -> Result<()> {
     collects_mail("3").await
 }

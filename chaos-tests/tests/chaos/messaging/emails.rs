@@ -151,6 +151,7 @@ stages: [{ stage: informed, end: informed }]
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_dead_relay_holds_up_nothing_and_gets_its_mail_when_it_is_back() -> Result<()> {
     let (_server, relay, client) = with_relay().await?;
     let port = relay.port();

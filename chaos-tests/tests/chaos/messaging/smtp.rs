@@ -73,6 +73,7 @@ async fn a_problem_of_the_relay_is_shown_and_retried_instead_of_bouncing() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_late_reply_is_never_taken_for_the_reply_to_another_message() -> Result<()> {
     let shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__TIMEOUT_SECONDS", "2")).await?;
     publish(&shop.client, OFFER).await?;

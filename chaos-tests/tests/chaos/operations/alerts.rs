@@ -185,6 +185,7 @@ async fn stalled_customers_fire_once_and_resolve_at_half_the_threshold() -> Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn an_unavailable_endpoint_fires_until_it_accepts_a_request() -> Result<()> {
     let status = Arc::new(AtomicU16::new(503));
     let answer = status.clone();

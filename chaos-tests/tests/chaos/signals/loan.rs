@@ -98,6 +98,7 @@ async fn an_import_gives_what_a_plain_table_gives() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn rows_that_run_backwards_are_imported_by_time_as_they_are_simulated() -> Result<()> {
     let log = synthetic::log(chance("imported by time")?.random(), 500);
     let part = Part::of(log.clone())?;

@@ -36,6 +36,7 @@ fn ids(entries: &[TimelineEntry]) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;

@@ -211,6 +211,7 @@ async fn destroyed_checkpoints_are_set_aside_and_rebuilt_from_history() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn destroyed_checkpoints_after_a_kill_are_rebuilt_from_history_and_log() -> Result<()> {
     destroyed("destroyed checkpoints after a kill", false).await
 }

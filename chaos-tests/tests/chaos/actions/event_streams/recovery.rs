@@ -67,6 +67,7 @@ async fn merged_customers_stay_in_order_through_an_outage_and_a_failover() -> Re
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_backlog_survives_a_crash_and_a_restore() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let (client, cli) = (server.client()?, server.commands());

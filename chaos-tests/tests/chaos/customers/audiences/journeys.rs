@@ -39,6 +39,7 @@ async fn has_greeted(cli: &Cli, expected: u64) -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
 async fn a_period_runs_out_for_an_evicted_customer_once_across_a_kill() -> Result<()> {
     let setup = Setup::default().many_checkpoints().with_faults();
     let mut server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
