@@ -376,7 +376,7 @@ fn restored_text(restored: &Restored, dir: &Path) -> String {
         "restored {source} as cluster {}, as of {at:.0} (shards: {}, customers: {customers})\n{notes}next: run `sojourn \
          serve --data {}`, join the other nodes and run `sojourn cluster begin-restored` (add `--pause-sending` to \
          review outgoing messages first); then have senders resend \
-         everything since that time",
+         everything since {at:.0}",
         restored.cluster,
         shards.len(),
         dir.display()

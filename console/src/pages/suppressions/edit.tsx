@@ -27,7 +27,7 @@ export function ReasonField({
       hint={
         value === SuppressionReason.UNSUBSCRIBED
           ? "An email address opts its customer out of every channel. Required messages, such as receipts, are still sent."
-          : "Blocks every message, including required ones."
+          : "Blocks every message to the address, including required ones."
       }
       onChange={({ target }) => set(Number(target.value))}
     >
