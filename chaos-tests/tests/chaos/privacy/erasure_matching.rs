@@ -69,7 +69,10 @@ async fn a_script_for_0_2_0_spares_the_household() -> Result<()> {
     }
 
     // An erased member shows that the address was shared, but an erased order does not.
-    erase(&shop, "member=5").await?;
+    let receipt = erase(&shop, "member=5 --now").await?;
+    let id = receipt["id"].as_str().unwrap_or_default();
+    let verify = format!("customer erasure {id} --wait 60 --verify email=flat@example.org");
+    says(&run(&shop, 0, &verify).await?, "member=6")?;
     let found = erase(&shop, "email=flat@example.org --dry-run").await?;
     ensure!(keys(&found, "possible") == "member=6 order=1", "{found}");
     erase(&shop, "order=2").await?;

@@ -17,16 +17,16 @@ fn overlap(one: &[Identifier], other: &[Identifier]) -> bool {
     one.iter().any(|identifier| other.contains(identifier))
 }
 
+/// Whether an erased person had another value of an identifier that names this customer.
+pub(super) fn differs_from(identity: &CarrierIdentity, erased: &Person) -> bool {
+    let mut own = identity.stronger.iter();
+    own.any(|one| erased.has_other_value(&one.name, &one.value))
+}
+
 impl Member<'_> {
     /// Whether the key clearly names a person, other than by an address.
     pub fn is_person(&self) -> bool {
         names_person(&self.key.name) && !self.identity.is_keyed_by_address
-    }
-
-    /// Whether an erased person had another value of an identifier that names this customer.
-    pub fn differs_from(&self, erased: &Person) -> bool {
-        let mut own = self.identity.stronger.iter();
-        own.any(|one| erased.has_other_value(&one.name, &one.value))
     }
 
     fn is_linked_with(&self, other: &Member<'_>) -> bool {

@@ -1,6 +1,7 @@
 //! Searches this node's replicas for an erased customer.
 
 use super::copies;
+use super::households::differs_from;
 use super::scan::{CARRIERS, scan_replica};
 use sojourn_engine::catalog::erasures::readable_entries;
 use sojourn_engine::convert::value::identifier_from;
@@ -59,6 +60,7 @@ pub(super) async fn here(
             },
             &identifier,
         );
+        let erased = Person::erased_by(&erasure);
         let is_erased = |id: RecordId| erasure.records.contains(&id.to_string());
         for shard in shards.all() {
             let scanned = scan_replica(&shard, workspace, &carried, None, until)
@@ -66,7 +68,10 @@ pub(super) async fn here(
             if scanned.next.is_some() {
                 found.error = "the search stopped before it had read all records".to_owned();
             }
-            for mut record in scanned.carriers.into_iter().filter_map(|one| one.record) {
+            for carrier in scanned.carriers {
+                let Some(mut record) = carrier.record else {
+                    continue;
+                };
                 let id = RecordId::of_stored(workspace, record.key.as_ref());
                 // An erased key may have a new customer, and `search` tells them from the old one.
                 let remains = match record.relation() {
@@ -83,7 +88,12 @@ pub(super) async fn here(
                     v1::RecordMatch::Key => !is_erased(RecordId::of(workspace, &identifier)),
                     _ => !is_erased(id),
                 };
-                if erasure.separate.contains(&id.to_string()) {
+                // An erasure by key has not listed the people who share the customer's address.
+                let is_another = record.relation() == v1::RecordMatch::Own
+                    && carrier
+                        .identity
+                        .is_some_and(|one| differs_from(&one, &erased));
+                if is_another || erasure.separate.contains(&id.to_string()) {
                     record.set_relation(v1::RecordMatch::Possible);
                 } else {
                     found.remains += u64::from(remains);

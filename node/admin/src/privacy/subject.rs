@@ -1,7 +1,7 @@
 //! Chooses the records that an export or erasure covers. A record that may be someone else's is named, but is covered
 //! only on request.
 
-use super::households::Member;
+use super::households::{Member, differs_from};
 use super::records::{self, Found};
 use super::scan::{CARRIERS, Scan};
 use super::service::PrivacyService;
@@ -422,7 +422,7 @@ fn separate(
         let has_lost_one = later.any(|erasure| match erasure.terms.is_empty() {
             // The kind of key is unknown, so spare the member if the request has another record to cover.
             true => member.is_person() && members.iter().any(|other| other.is_named),
-            false => member.differs_from(&Person::erased_by(erasure)),
+            false => differs_from(member.identity, &Person::erased_by(erasure)),
         });
         Some((one.id.clone(), member.why_separate(&members, has_lost_one)?))
     });
