@@ -1,4 +1,4 @@
-//! Answers whether a person may be contacted, for the check before sending, for previews and for display.
+//! The consent lookup that sending, previews and display share.
 //!
 //! [`CatalogState::listing`] collects what the suppression list says about a person, and [`Inquiry::objection`] judges it. The
 //! steps are separate because the check before sending gets its listing from the catalog's owner.
