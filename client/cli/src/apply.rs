@@ -20,7 +20,7 @@ mod stream;
 mod yaml;
 
 use crate::exit::{CliError, Exit};
-use crate::journey::count_of;
+use crate::show::count_of;
 use crate::{ActorArgs, GlobalOpts, Output};
 use futures_util::future::BoxFuture;
 use local::Objects;

@@ -5,11 +5,10 @@ mod preview;
 mod print;
 pub(crate) mod reach;
 
-pub(crate) use print::membership_json;
-
 use crate::exit::{CliError, Exit};
-use crate::journey::{read, tell_wire};
+use crate::journey::read;
 use crate::pager::Pager;
+use crate::problems::tell_wire;
 use crate::{ActorArgs, GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
 use sojourn_proto::v1::{self, AudienceState};

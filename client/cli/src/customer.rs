@@ -11,11 +11,9 @@ mod retention;
 mod set;
 mod topics;
 
-pub(crate) use linking::link_json;
-
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
-use super::{ActorArgs, GlobalOpts, Output, json, show, suppression};
+use super::{ActorArgs, GlobalOpts, Output, json, show};
 use sojourn_proto::v1;
 use sojourn_sdk::{Identifier, Read};
 
@@ -198,7 +196,7 @@ async fn set_consent(
         .set_consent(&args.customer, subscribed, args.actor.name())
         .await?;
     if output.json() {
-        let entries: Vec<_> = entries.iter().map(suppression::to_json).collect();
+        let entries: Vec<_> = entries.iter().map(json::suppression).collect();
         output.value(&serde_json::json!({ "subscribed": subscribed, "suppressions": entries }));
         return Ok(());
     }
@@ -257,7 +255,7 @@ fn consent_text(consent: Option<&v1::CustomerConsent>) -> String {
 }
 
 fn suppression_text(entry: &v1::Suppression) -> String {
-    let reason = suppression::reason(entry);
+    let reason = show::suppression_reason(entry);
     format!("{} is on the suppression list ({reason})", entry.address)
 }
 

@@ -212,7 +212,7 @@ pub struct MigrateArgs {
     #[command(flatten)]
     execution: RefArgs,
     #[command(flatten)]
-    versions: crate::journey::migrate::VersionArgs,
+    versions: crate::migration::VersionArgs,
     #[command(flatten)]
     by: ByArgs,
 }

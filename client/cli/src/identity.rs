@@ -158,16 +158,6 @@ async fn show_settings(client: &Client, output: &mut Output) -> Result<(), CliEr
     Ok(())
 }
 
-pub(crate) fn conflict_json(conflict: &v1::IdentityConflict) -> Value {
-    json!({
-        "identifier": json::identifier(conflict.identifier.as_ref()),
-        "customer": json::identifier(conflict.customer.as_ref()),
-        "owner": json::identifier(conflict.owner.as_ref()),
-        "reason": conflict.reason,
-        "at": json::time(Some(conflict.at)),
-    })
-}
-
 async fn conflicts(client: &Client, output: &mut Output) -> Result<(), CliError> {
     let fetch = |token: String| async move { client.conflicts(&token).await };
     let (mut all, mut pager) = (Vec::new(), Pager::reading());
@@ -177,7 +167,7 @@ async fn conflicts(client: &Client, output: &mut Output) -> Result<(), CliError>
     all.sort_by_key(|conflict| conflict.at);
     if output.json() {
         for conflict in &all {
-            output.line(&conflict_json(conflict));
+            output.line(&json::conflict(conflict));
         }
     } else if all.is_empty() {
         output.talk("no conflicts");

@@ -1,7 +1,9 @@
 //! `journey`: checks and tests journeys offline, and publishes and inspects them on a server.
 
 use super::exit::{CliError, Exit};
+use super::problems::{line, tell, tell_wire};
 use super::report::Report;
+use super::show::count_of;
 use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
@@ -9,7 +11,6 @@ use sojourn_journey::compile::{Checked, Journey, Known};
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::graph;
 use sojourn_journey::problem::{Problem, Severity};
-use sojourn_proto::v1;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -17,7 +18,7 @@ pub(super) mod audiences;
 mod copy;
 pub(super) mod draft;
 mod experiment;
-pub(super) mod migrate;
+mod migrate;
 mod plan;
 mod publish;
 mod replay;
@@ -274,72 +275,6 @@ fn check(path: &Path) -> Result<(Option<Compiled>, Vec<Problem>), CliError> {
     })
 }
 
-/// Problems as talk.
-fn tell(path: &Path, problems: &[Problem], output: &mut Output) {
-    for problem in problems {
-        output.talk(line(path, problem));
-    }
-}
-
-/// `loan.yaml:12:5: error: stages[2].to: no such stage` and, below it, what to do.
-fn line(path: &Path, p: &Problem) -> String {
-    let severity = match p.severity {
-        Severity::Warning => "warning",
-        Severity::Error => "error",
-    };
-    located(
-        &path.display().to_string(),
-        p.line,
-        p.column,
-        severity,
-        &p.path,
-        &p.message,
-        p.help.as_deref(),
-    )
-}
-
-fn located(
-    file: &str,
-    line: u32,
-    column: u32,
-    severity: &str,
-    path: &str,
-    message: &str,
-    help: Option<&str>,
-) -> String {
-    let path = if path.is_empty() {
-        String::new()
-    } else {
-        format!("{path}: ")
-    };
-    let help = help
-        .filter(|h| !h.is_empty())
-        .map(|h| format!("\n    help: {h}"))
-        .unwrap_or_default();
-    // Line 0 stands for the whole file.
-    let place = match line {
-        0 => file.to_owned(),
-        _ => format!("{file}:{line}:{column}"),
-    };
-    format!("{place}: {severity}: {path}{message}{help}")
-}
-
-/// What a server found in a text, as talk.
-pub(super) fn tell_wire(file: &str, problems: &[v1::Problem], output: &mut Output) {
-    for p in problems {
-        let severity = if p.warning { "warning" } else { "error" };
-        output.talk(located(
-            file,
-            p.line,
-            p.column,
-            severity,
-            &p.path,
-            &p.message,
-            Some(&p.help),
-        ));
-    }
-}
-
 fn lint(args: &FilesArgs, output: &mut Output) -> Result<Exit, CliError> {
     let mut exit = Exit::Done;
     let mut files = Vec::new();
@@ -385,14 +320,6 @@ fn lint(args: &FilesArgs, output: &mut Output) -> Result<Exit, CliError> {
         output.value(&Value::from(files));
     }
     Ok(exit)
-}
-
-pub(super) fn count_of(count: usize, what: &str) -> String {
-    match count {
-        0 => format!("no {what}s"),
-        1 => format!("1 {what}"),
-        n => format!("{n} {what}s"),
-    }
 }
 
 fn problem_json(p: &Problem) -> Value {

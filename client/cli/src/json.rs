@@ -3,20 +3,17 @@
 
 #[cfg(test)]
 pub(crate) mod completeness;
+mod customers;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use crate::value::{time, value};
+pub(crate) use customers::{conflict, customer, found_customer, membership, suppression};
+
 use super::show;
-use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 use sojourn_proto::v1;
 use sojourn_sdk::Fate;
-
-/// A time; null for none.
-pub(super) fn time(us: Option<i64>) -> Value {
-    us.and_then(|us| Timestamp::from_microsecond(us).ok())
-        .map_or(Value::Null, |t| Value::from(t.to_string()))
-}
 
 /// Drops the keys whose value is null, so that "absent" has one form.
 fn present(mut value: Value) -> Value {
@@ -35,27 +32,6 @@ fn position(position: Option<&v1::Position>) -> Value {
         Value::Null,
         |p| json!({ "shard": p.shard, "index": p.index }),
     )
-}
-
-/// The value of a fact or variable. Bytes are hexadecimal, times are RFC 3339, and durations are seconds followed by `s`.
-pub(super) fn value(value: Option<&v1::Value>) -> Value {
-    use v1::value::Kind as K;
-    match value.and_then(|v| v.kind.as_ref()) {
-        None | Some(K::Null(_)) => Value::Null,
-        Some(K::Bool(b)) => Value::from(*b),
-        Some(K::Int64(i)) => Value::from(*i),
-        Some(K::Double(d)) => Value::from(*d),
-        Some(K::String(s)) => Value::from(s.as_str()),
-        Some(K::Bytes(b)) => Value::from(hex::encode(b)),
-        Some(K::List(l)) => l.values.iter().map(|v| self::value(Some(v))).collect(),
-        Some(K::Map(m)) => m
-            .fields
-            .iter()
-            .map(|(k, v)| (k.clone(), self::value(Some(v))))
-            .collect(),
-        Some(K::Timestamp(us)) => time(Some(*us)),
-        Some(K::Duration(us)) => Value::from(format!("{}s", *us as f64 / 1e6)),
-    }
 }
 
 /// JSON carried as bytes; as text where it is not JSON after all.
@@ -165,57 +141,6 @@ pub(super) fn word(name: &str, prefix: &str) -> String {
 
 pub(super) fn identifiers(identifiers: &[v1::Identifier]) -> Vec<Value> {
     identifiers.iter().map(|i| identifier(Some(i))).collect()
-}
-
-pub(super) fn found_customer(c: &v1::FoundCustomer) -> Value {
-    json!({ "identifiers": identifiers(&c.identifiers), "inside": c.inside })
-}
-
-pub(super) fn customer(c: &v1::GetCustomerResponse) -> Value {
-    let attributes: Map<String, Value> = c
-        .attributes
-        .iter()
-        .map(|(name, a)| {
-            let known =
-                json!({ "value": value(a.value.as_ref()), "occurred": time(Some(a.occurred)) });
-            (name.clone(), known)
-        })
-        .collect();
-    let run = |r: &v1::CustomerRun| {
-        json!({
-            "execution": r.execution,
-            "journey": r.journey,
-            "version": r.version,
-            "instance": r.instance,
-            "status": super::show::status(r.status),
-            "outcome": r.outcome,
-            "started_at": time(Some(r.started_at)),
-            "ended_at": time(r.ended_at),
-        })
-    };
-    let waiting =
-        |w: &v1::WaitingEntry| json!({ "journey": w.journey, "since": time(Some(w.since)) });
-    let consent = |consent: &v1::CustomerConsent| {
-        json!({
-            "unsubscribed_at": time(consent.unsubscribed_at),
-            "phone_only": consent.phone_only,
-            "resubscribed_at": time(consent.resubscribed_at),
-            "blocks": consent.blocks.iter().map(super::suppression::to_json).collect::<Vec<_>>(),
-        })
-    };
-    json!({
-        "identifiers": identifiers(&c.identifiers),
-        "attributes": attributes,
-        "consent": c.consent.as_ref().map(consent),
-        "email_check": c.email_check.as_ref().map(|check| json!({
-            "code": check.code, "reason": check.reason, "delayed_until": time(check.delayed_until),
-        })),
-        "audiences": c.audiences.iter().map(super::audience::membership_json).collect::<Vec<_>>(),
-        "runs": c.runs.iter().map(run).collect::<Vec<_>>(),
-        "waiting_entries": c.waiting_entries.iter().map(waiting).collect::<Vec<_>>(),
-        "links": c.links.iter().map(super::customer::link_json).collect::<Vec<_>>(),
-        "conflicts": c.conflicts.iter().map(super::identity::conflict_json).collect::<Vec<_>>(),
-    })
 }
 
 pub(super) fn count(counted: &v1::CountExecutionsResponse) -> Value {

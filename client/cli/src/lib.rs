@@ -46,14 +46,16 @@ mod incidents;
 mod integration;
 mod journey;
 mod json;
-mod login;
 mod mapping;
 mod messages;
+mod migration;
+mod options;
 mod output;
 mod pager;
 mod path;
 mod period;
 mod picture;
+mod problems;
 mod prompt;
 mod provider;
 mod relay;
@@ -71,6 +73,7 @@ mod template;
 mod title;
 mod unmatched;
 mod user;
+mod value;
 mod view;
 mod worker;
 mod workspace;
@@ -80,6 +83,7 @@ pub use apply::apply_files;
 #[doc(hidden)]
 pub use cluster::restored::restored_consent;
 pub use exit::Exit;
+pub use options::GlobalOpts;
 pub use output::{Captured, Output};
 
 /// Returns a receipt in the JSON form that commands print with `--json`.
@@ -96,60 +100,7 @@ pub type Say = Output;
 pub type Said = Captured;
 
 use exit::CliError;
-use sojourn_sdk::Client;
-use std::time::Duration;
-
-const HEADING: &str = "Global options";
-
-/// Options shared by all commands.
-#[derive(Clone, Debug, clap::Args)]
-pub struct GlobalOpts {
-    /// Address of any node in the cluster; separate several with commas or repeat the flag
-    #[arg(
-        long,
-        global = true,
-        env = "SOJOURN_SERVER",
-        default_value = "http://127.0.0.1:7410",
-        value_delimiter = ',',
-        value_name = "URL",
-        help_heading = HEADING
-    )]
-    pub server: Vec<String>,
-    /// Workspace to use
-    #[arg(
-        long,
-        global = true,
-        env = "SOJOURN_WORKSPACE",
-        default_value = "default",
-        value_name = "NAME",
-        help_heading = HEADING
-    )]
-    pub workspace: String,
-    /// Print JSON instead of tables
-    #[arg(long, global = true, help_heading = HEADING)]
-    pub json: bool,
-    /// Timeout for each request, up to 60s
-    #[arg(long, global = true, default_value = "5s", value_name = "TIME", value_parser = args::duration, help_heading = HEADING)]
-    pub deadline: Duration,
-}
-
-impl GlobalOpts {
-    /// Connects with these options.
-    async fn client(&self) -> Result<Client, CliError> {
-        Client::builder(self.server.join(","))
-            .workspace(&self.workspace)
-            .deadline(self.deadline)
-            .connect()
-            .await
-            .map_err(|e| {
-                if e.is_invalid() {
-                    CliError::usage(e.to_string())
-                } else {
-                    CliError::reading(e)
-                }
-            })
-    }
-}
+use options::ActorArgs;
 
 /// The client commands.
 // Only one value exists, so its size does not matter.
@@ -298,7 +249,7 @@ pub enum Command {
     ///
     /// Asks for your password, or reads it from standard input, and saves a token for this server in
     /// ~/.config/sojourn/credentials.toml. See docs/login.md.
-    Login(login::LoginArgs),
+    Login(user::login::LoginArgs),
     /// End your session and delete its saved token
     Logout,
     /// Invite and manage people, and change your own settings
@@ -416,8 +367,8 @@ async fn dispatch(
         Command::Inbox(command) => inbox::run(command, global, output).await,
         Command::Audit(command) => audit::run(command, global, output).await,
         Command::Workspace(command) => workspace::run(command, global, output).await,
-        Command::Login(args) => login::login(args, global, output).await,
-        Command::Logout => login::logout(global, output).await,
+        Command::Login(args) => user::login::login(args, global, output).await,
+        Command::Logout => user::login::logout(global, output).await,
         Command::User(command) => user::run(command, global, output).await,
         Command::Provider(command) => provider::run(command, global, output).await,
         Command::Dashboard(command) => dashboard::run(command, global, output).await,
@@ -431,31 +382,6 @@ async fn dispatch(
         Command::Simulate(args) => simulate::run(&args, global, output),
         Command::Bench(command) => bench::run(command, global, output).await,
         Command::Completions(args) => completions::run(&args, root, output),
-    }
-}
-
-/// The name recorded with a change: `--actor`, or else the shell's user name.
-#[derive(Clone, Debug, clap::Args)]
-struct ActorArgs {
-    /// Name to record as the author of this change
-    #[arg(
-        long,
-        env = "USER",
-        default_value = "operator",
-        value_name = "WHO",
-        hide_env = true
-    )]
-    actor: String,
-}
-
-impl ActorArgs {
-    /// Falls back to the default if `USER` is set but empty.
-    fn name(&self) -> &str {
-        if self.actor.is_empty() {
-            "operator"
-        } else {
-            &self.actor
-        }
     }
 }
 

@@ -5,6 +5,24 @@ use sojourn_journey::trace_parent::TraceParent;
 use sojourn_proto::v1;
 use sojourn_sdk::Fate;
 
+/// An entry's reason as it appears in output and in exported files.
+pub(super) fn suppression_reason(entry: &v1::Suppression) -> &'static str {
+    match entry.reason() {
+        v1::SuppressionReason::Unsubscribed => "unsubscribed",
+        v1::SuppressionReason::HardBounce => "hard_bounce",
+        v1::SuppressionReason::Complaint => "complaint",
+        v1::SuppressionReason::Manual | v1::SuppressionReason::Unspecified => "manual",
+    }
+}
+
+pub(super) fn count_of(count: usize, what: &str) -> String {
+    match count {
+        0 => format!("no {what}s"),
+        1 => format!("1 {what}"),
+        n => format!("{n} {what}s"),
+    }
+}
+
 /// A time in UTC to the millisecond; `-` for none.
 pub(super) fn time(us: Option<i64>) -> String {
     match us.and_then(|us| Timestamp::from_microsecond(us).ok()) {
@@ -116,7 +134,7 @@ pub(super) fn identifier(identifier: Option<&v1::Identifier>) -> String {
 
 /// A value as JSON would write it; bytes, times and lengths as text.
 pub(super) fn value(value: Option<&v1::Value>) -> String {
-    super::json::value(value).to_string()
+    crate::value::value(value).to_string()
 }
 
 /// The flags of an execution: `overdue stalled incident`.

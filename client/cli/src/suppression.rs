@@ -5,7 +5,7 @@ use super::table::{Align, Table};
 use super::{ActorArgs, GlobalOpts, Output, json, show};
 use crate::mapping::ConsentArgs;
 use crate::pager::Pager;
-use serde_json::{Value, json};
+use serde_json::json;
 use sojourn_formats::{SuppressionFile, SuppressionOptions};
 use sojourn_paths::write::text_cell;
 use sojourn_proto::v1::{DownloadList, ListSuppressionsRequest, Suppression, SuppressionReason};
@@ -331,7 +331,7 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
         .map_err(CliError::reading)?;
     if output.json() {
         for entry in &page.suppressions {
-            output.line(&to_json(entry));
+            output.line(&json::suppression(entry));
         }
     } else if page.suppressions.is_empty() {
         output.talk("no suppressed addresses found");
@@ -342,7 +342,7 @@ async fn list(client: &Client, args: ListArgs, output: &mut Output) -> Result<Ex
         for entry in &page.suppressions {
             let since = show::time(Some(entry.at));
             let reason = match entry.topic.as_str() {
-                "" => reason(entry).to_owned(),
+                "" => show::suppression_reason(entry).to_owned(),
                 topic => format!("unsubscribed from {topic}"),
             };
             table.row([
@@ -380,12 +380,12 @@ async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> 
             lines.extend((!output.json()).then(|| CSV_COLUMNS[..columns].join(",")));
         }
         lines.extend(page.suppressions.iter().map(|entry| match output.json() {
-            true => to_json(entry).to_string(),
+            true => json::suppression(entry).to_string(),
             false => {
                 let at = json::time(Some(entry.at));
                 let cells = [
                     &entry.address,
-                    reason(entry),
+                    show::suppression_reason(entry),
                     at.as_str().unwrap_or_default(),
                     &entry.actor,
                     &entry.note,
@@ -399,22 +399,4 @@ async fn export(client: &Client, output: &mut Output) -> Result<Exit, CliError> 
         }
     }
     Ok(Exit::Done)
-}
-
-/// An entry's reason as it appears in output and in exported files.
-pub(super) fn reason(entry: &Suppression) -> &'static str {
-    match entry.reason() {
-        SuppressionReason::Unsubscribed => "unsubscribed",
-        SuppressionReason::HardBounce => "hard_bounce",
-        SuppressionReason::Complaint => "complaint",
-        SuppressionReason::Manual | SuppressionReason::Unspecified => "manual",
-    }
-}
-
-pub(super) fn to_json(entry: &Suppression) -> Value {
-    json!({
-        "address": entry.address, "reason": reason(entry), "at": json::time(Some(entry.at)),
-        "actor": entry.actor, "note": entry.note,
-        "topic": (!entry.topic.is_empty()).then_some(&entry.topic),
-    })
 }

@@ -1,13 +1,14 @@
 //! `user`: manages the people who can log in.
 
 mod account;
-pub(crate) mod codes;
+mod codes;
+pub(crate) mod login;
 mod offboarding;
 mod policy;
 
 use super::exit::{CliError, Exit};
 use super::table::{Align, Table};
-use super::{GlobalOpts, Output, json, login, show};
+use super::{GlobalOpts, Output, json, show};
 use serde_json::{Value, json};
 use sojourn_sdk::Client;
 use sojourn_sdk::wire::{InviteRequest, InviteResponse, Person};

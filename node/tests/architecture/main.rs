@@ -1,6 +1,7 @@
 //! What holds the house together: which crate may know which, that the documents say what is there, that the examples
 //! work, and that what places a customer never changes. Knows no server: nothing runs here.
 
+mod cli;
 mod documents;
 mod examples;
 mod layering;

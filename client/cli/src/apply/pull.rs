@@ -6,7 +6,7 @@ use super::object::{Content, File, Kind, Object, Problem};
 use super::remote::{self, State};
 use super::{report, secrets};
 use crate::exit::{CliError, Exit};
-use crate::journey::count_of;
+use crate::show::count_of;
 use crate::{GlobalOpts, Output};
 use serde_json::json;
 use std::io::Write as _;

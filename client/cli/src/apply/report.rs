@@ -3,7 +3,8 @@
 use super::object::{Problem, label};
 use super::plan::{Action, Change, Plan};
 use super::{diff, secrets};
-use crate::journey::{count_of, tell_wire};
+use crate::problems::tell_wire;
+use crate::show::count_of;
 use crate::{Output, json};
 use serde_json::{Value, json};
 use std::path::Path;

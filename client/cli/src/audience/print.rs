@@ -99,17 +99,6 @@ pub(super) fn member_json(member: &v1::AudienceCustomer) -> Value {
     })
 }
 
-pub(crate) fn membership_json(membership: &v1::AudienceMembership) -> Value {
-    json!({
-        "audience": membership.audience,
-        "member": membership.member,
-        "since": json::time(Some(membership.since)),
-        "changes_at": json::time(membership.changes_at),
-        "settling": membership.settling,
-        "cause": json::word(membership.cause().as_str_name(), "MEMBERSHIP_CAUSE_"),
-    })
-}
-
 pub(super) fn why(why: &v1::WhyAudienceResponse, output: &mut Output) {
     if output.json() {
         output.value(&json!({
@@ -119,7 +108,7 @@ pub(super) fn why(why: &v1::WhyAudienceResponse, output: &mut Output) {
             "condition": why.condition.as_ref().map(json::condition),
             "parts": why.parts.iter().map(json::condition).collect::<Value>(),
             "any_part_is_enough": why.any_part_is_enough,
-            "membership": why.membership.as_ref().map(membership_json),
+            "membership": why.membership.as_ref().map(json::membership),
             "known_since": json::time(why.known_since),
             "refused_entry": unless_empty(&why.refused_entry),
         }));

@@ -1,11 +1,9 @@
 //! `customer link`, `merge` and `unlink`.
 
 use crate::exit::{CliError, Exit};
-use crate::identity::conflict_json;
 use crate::{ActorArgs, Output, json, show};
 use serde_json::{Value, json};
 use sojourn_proto::v1;
-use sojourn_proto::v1::identifier_link::Cause;
 use sojourn_sdk::{Client, Command, Error, Identifier};
 
 /// The author and reason of a manual change.
@@ -92,7 +90,7 @@ pub(super) async fn link(
     let linked = linked.map_err(|error| failed(error, &command))?;
     let customer = linked.customer.unwrap_or_default();
     if output.json() {
-        let conflicts: Vec<Value> = linked.conflicts.iter().map(conflict_json).collect();
+        let conflicts: Vec<Value> = linked.conflicts.iter().map(json::conflict).collect();
         output.value(&json!({ "customer": json::customer(&customer), "conflicts": conflicts }));
     } else {
         output.data(super::text(&customer));
@@ -211,22 +209,4 @@ pub(super) fn link_text(link: &v1::IdentifierLink) -> String {
         show::identifier(link.through.as_ref()),
         show::time(Some(link.at))
     )
-}
-
-pub(crate) fn link_json(link: &v1::IdentifierLink) -> Value {
-    let cause = match &link.cause {
-        Some(Cause::Signal(signal)) => {
-            json!({ "kind": "signal", "source": signal.source, "id": signal.id, "type": signal.r#type })
-        }
-        Some(Cause::Manual(by)) => {
-            json!({ "kind": "manual", "actor": by.actor, "reason": by.reason })
-        }
-        Some(Cause::Backfill(_)) | None => json!({ "kind": "backfill" }),
-    };
-    json!({
-        "identifier": json::identifier(link.identifier.as_ref()),
-        "through": json::identifier(link.through.as_ref()),
-        "at": json::time(Some(link.at)),
-        "cause": cause,
-    })
 }

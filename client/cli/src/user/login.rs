@@ -1,8 +1,8 @@
 //! `login` and `logout`: keep a person's session token in the credentials file.
 
-use super::exit::{CliError, Exit};
-use super::user::codes;
-use super::{GlobalOpts, Output, json, prompt, show, user};
+use super::codes;
+use crate::exit::{CliError, Exit};
+use crate::{GlobalOpts, Output, json, prompt, show};
 use sojourn_sdk::wire::{AcceptInvitationRequest, LoginRequest, LoginResponse};
 use sojourn_sdk::{Builder, Client, credentials};
 use std::path::PathBuf;
@@ -47,7 +47,7 @@ fn anonymous(global: &GlobalOpts) -> Result<Client, CliError> {
     Ok(client)
 }
 
-pub(super) async fn login(
+pub(crate) async fn login(
     args: LoginArgs,
     global: &GlobalOpts,
     output: &mut Output,
@@ -189,7 +189,7 @@ fn save(client: &Client, session: LoginResponse, output: &mut Output) -> Result<
     let person = session.person.unwrap_or_default();
     if output.json() {
         output.value(&serde_json::json!({
-            "person": user::to_json(&person),
+            "person": super::to_json(&person),
             "expires_at": json::time(Some(session.expires_at)),
             "credentials_file": file.display().to_string(),
             "recovery_codes": session.recovery_codes,
@@ -212,7 +212,7 @@ fn save(client: &Client, session: LoginResponse, output: &mut Output) -> Result<
     Ok(Exit::Done)
 }
 
-pub(super) async fn logout(global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError> {
+pub(crate) async fn logout(global: &GlobalOpts, output: &mut Output) -> Result<Exit, CliError> {
     let server = global.server.join(",");
     let token = credentials::find(&server)?;
     if let Some(token) = &token {

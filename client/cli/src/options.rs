@@ -1,0 +1,83 @@
+//! The options that many commands share.
+
+use crate::args;
+use crate::exit::CliError;
+use sojourn_sdk::Client;
+use std::time::Duration;
+
+const HEADING: &str = "Global options";
+
+/// Options shared by all commands.
+#[derive(Clone, Debug, clap::Args)]
+pub struct GlobalOpts {
+    /// Address of any node in the cluster; separate several with commas or repeat the flag
+    #[arg(
+        long,
+        global = true,
+        env = "SOJOURN_SERVER",
+        default_value = "http://127.0.0.1:7410",
+        value_delimiter = ',',
+        value_name = "URL",
+        help_heading = HEADING
+    )]
+    pub server: Vec<String>,
+    /// Workspace to use
+    #[arg(
+        long,
+        global = true,
+        env = "SOJOURN_WORKSPACE",
+        default_value = "default",
+        value_name = "NAME",
+        help_heading = HEADING
+    )]
+    pub workspace: String,
+    /// Print JSON instead of tables
+    #[arg(long, global = true, help_heading = HEADING)]
+    pub json: bool,
+    /// Timeout for each request, up to 60s
+    #[arg(long, global = true, default_value = "5s", value_name = "TIME", value_parser = args::duration, help_heading = HEADING)]
+    pub deadline: Duration,
+}
+
+impl GlobalOpts {
+    /// Connects with these options.
+    pub(crate) async fn client(&self) -> Result<Client, CliError> {
+        Client::builder(self.server.join(","))
+            .workspace(&self.workspace)
+            .deadline(self.deadline)
+            .connect()
+            .await
+            .map_err(|e| {
+                if e.is_invalid() {
+                    CliError::usage(e.to_string())
+                } else {
+                    CliError::reading(e)
+                }
+            })
+    }
+}
+
+/// The name recorded with a change: `--actor`, or else the shell's user name.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct ActorArgs {
+    /// Name to record as the author of this change
+    #[arg(
+        long,
+        env = "USER",
+        default_value = "operator",
+        value_name = "WHO",
+        hide_env = true
+    )]
+    pub(crate) actor: String,
+}
+
+impl ActorArgs {
+    /// Falls back to the default if `USER` is set but empty.
+    pub(crate) fn name(&self) -> &str {
+        if self.actor.is_empty() {
+            "operator"
+        } else {
+            &self.actor
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The CLI's modules form layers: shared helpers below, commands above, and no import cycles.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+type Imports = BTreeMap<String, BTreeSet<String>>;
+
+/// The first segment of each path that starts with `root`, including those in a group such as `{a, b::{c, d}}`.
+fn names_after(root: &str, code: &str) -> Vec<String> {
+    let word = |text: &str| -> String {
+        let letters = text.trim_start().chars();
+        letters
+            .take_while(|c| c.is_alphanumeric() || *c == '_')
+            .collect()
+    };
+    let mut names = Vec::new();
+    for path in code.split(root).skip(1) {
+        names.push(word(path));
+        let mut depth = 0;
+        for (at, c) in path.char_indices() {
+            depth += i32::from(c == '{') - i32::from(c == '}');
+            match (depth, c) {
+                (..=0, _) => break,
+                (1, '{' | ',') => names.push(word(&path[at + 1..])),
+                _ => {}
+            }
+        }
+    }
+    names.retain(|name| !name.is_empty());
+    names
+}
+
+/// What each top-level module, with its submodules, imports from the others.
+fn imports() -> Imports {
+    let source = crate::root().join("client/cli/src");
+    let mut imports = Imports::new();
+    for file in crate::files(&source, &[".rs"]) {
+        let path = file
+            .strip_prefix(&source)
+            .expect("a file of the crate")
+            .with_extension("");
+        let module = path
+            .iter()
+            .next()
+            .expect("a name")
+            .to_string_lossy()
+            .into_owned();
+        let text = std::fs::read_to_string(&file).expect("a source file");
+        let code = text.split("mod tests {").next().unwrap_or_default();
+        let roots = ["crate::".to_owned(), "super::".repeat(path.iter().count())];
+        let names = roots.iter().flat_map(|root| names_after(root, code));
+        let used = imports.entry(module.clone()).or_default();
+        used.extend(names.filter(|name| *name != module));
+    }
+    imports
+}
+
+#[test]
+fn grouped_imports_are_found() {
+    let code = "use crate::{a, b::{c, d},\n e}; crate::f::g(h, i);";
+    assert_eq!(names_after("crate::", code), ["a", "b", "e", "f"]);
+}
+
+#[test]
+fn no_modules_import_each_other() {
+    let mut left = imports();
+    assert!(left["journey"].contains("json"), "{left:?}");
+    // A module in a cycle both imports and is imported by another. Remove the rest.
+    loop {
+        let before = left.clone();
+        left.retain(|module, used| {
+            used.retain(|name| before.contains_key(name));
+            !used.is_empty() && before.values().any(|used| used.contains(module))
+        });
+        if left == before {
+            break;
+        }
+    }
+    assert!(
+        left.is_empty(),
+        "move what these modules share into one below them: {left:#?}"
+    );
+}
+
+#[test]
+fn the_output_helpers_import_no_command() {
+    let imports = imports();
+    let helpers = [
+        "args",
+        "credentials",
+        "exit",
+        "json",
+        "options",
+        "output",
+        "pager",
+        "problems",
+        "show",
+        "table",
+        "value",
+    ];
+    for helper in helpers {
+        let mut modules = imports[helper]
+            .iter()
+            .filter(|name| imports.contains_key(*name));
+        let command = modules.find(|name| !helpers.contains(&name.as_str()));
+        assert_eq!(command, None, "imported by `{helper}`");
+    }
+}
