@@ -134,8 +134,8 @@ struct Scheduler {
     turns: Turns,
     /// Whether timers are held after a restore. A hold can start only while the cluster is suspended.
     is_held: bool,
-    /// When that hold ended, if that was during this leadership.
-    released_at: Option<Time>,
+    /// When this leadership began.
+    started: Time,
     // Only in memory: a restart in between loses those of executions that have nothing else to wait for. Their untried condition
     // is tried with the next signal.
     parked: quota::Parked,
@@ -159,6 +159,7 @@ pub async fn run(
     let blocked = blocked::Blocked::new(context.env.clock.now());
     let mut scheduler = Scheduler {
         is_held: context.view().sending.holds_timers(),
+        started: context.env.clock.now(),
         context,
         customers,
         runner,
@@ -182,7 +183,6 @@ pub async fn run(
         replies,
         counter: 0,
         releases: VecDeque::new(),
-        released_at: None,
         turns,
         parked: quota::Parked::new(),
     };
@@ -319,7 +319,7 @@ impl Scheduler {
     fn work(&mut self) -> bool {
         let now = self.context.env.clock.now();
         if self.is_held && !self.context.view().sending.holds_timers() {
-            (self.is_held, self.released_at) = (false, Some(now));
+            self.is_held = false;
             self.scan();
         }
         self.unpark(now);

@@ -43,8 +43,8 @@ pub struct View {
     pub position: u64,
     /// The cluster was restored and has not begun.
     pub suspended: bool,
-    /// The time of the backup from which the cluster was restored.
-    pub restored_to: Option<Time>,
+    /// From the backup to the end of the hold, if the cluster was restored with a hold and has been released.
+    pub restore_gap: Option<(Time, Time)>,
     /// The rules with which the definitions were compiled.
     pub rules: Rules,
     /// Pauses of outgoing messages.
@@ -218,7 +218,11 @@ impl View {
             position: state.position,
             rules: state.rules(),
             suspended: state.cluster.is_suspended(),
-            restored_to: state.cluster.restored.as_ref().map(|r| Time(r.at)),
+            restore_gap: state
+                .cluster
+                .restored
+                .as_ref()
+                .and_then(|backup| Some((Time(backup.at), Time(state.resumed?.released_at?)))),
             sending: state.sending.clone(),
             restored_consent: state.restored_consent.clone(),
             meters: old.meters.clone(),

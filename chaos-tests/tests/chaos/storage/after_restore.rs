@@ -146,7 +146,7 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
 }
 
 const LAPSED: &str = "audience: lapsed\nsettle: 0s\nwhen: '!happened(app.login, 1d)'\n";
-const PAYING: &str = "audience: paying\nsettle: 0s\nwhen: customer.plan == 'pro'\n";
+const PAYING: &str = "audience: paying\nsettle: 5s\nwhen: customer.plan == 'pro'\n";
 const WIN_BACK: &str = r#"
 journey: win_back
 entry: [{ joins: lapsed, per_day: 10 }]
@@ -196,6 +196,9 @@ async fn audiences_wait_for_resent_signals_and_timers_wait_for_audiences() -> Re
     );
     let released = run(&new.server, 0, "cluster release").await?;
     says(&released, "held for over 24 hours")?;
+    // The next owner has not seen the release, but must still wait for `paying` to settle.
+    new.server.crash().await?;
+    new.client = new.server.client()?;
     eventually("the lapsed customer is mailed", || {
         new.subjects("gone@example.org") == ["Missed"]
     })

@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 /// How often a paused message, timer or entry is looked at, in case its journey is dropped or deleted during the hold.
 const WHILE_PAUSED: Span = Span::from_seconds(60);
-/// How long a timer may wait for a held notice once that is both released and due.
+/// How long a timer may wait for a held notice once that is released and due, and its shard has an owner.
 const NOTICES_FIRST: Span = Span::from_seconds(600);
 
 impl Scheduler {
@@ -76,12 +76,11 @@ impl Scheduler {
         timer: Time,
         now: Time,
     ) -> bool {
-        let Some(released_at) = self.released_at else {
+        let view = self.context.view();
+        let Some(gap) = view.restore_gap else {
             return false;
         };
-        let view = self.context.view();
         let audiences = &view.workspace_or_empty(&customer.workspace).audiences;
-        let gap = (view.restored_to.unwrap_or_default(), released_at);
         let kinds = view
             .version_of(&customer.workspace, execution)
             .into_iter()
@@ -89,7 +88,7 @@ impl Scheduler {
         kinds
             .filter_map(|kind| customer.customer.audiences.get(Key::of(notice_of(kind)?.0)))
             .filter_map(|entry| Some((entry.since, audiences.notice_due(entry)?)))
-            .any(|notice| goes_first(notice, gap, timer, now))
+            .any(|notice| goes_first(notice, gap, timer, self.started, now))
     }
 
     /// Releases the next signal that waits for a journey, if its pause has ended.
@@ -312,10 +311,13 @@ fn goes_first(
     (changed, due): (Time, Time),
     (backup, release): (Time, Time),
     timer: Time,
+    owned_since: Time,
     now: Time,
 ) -> bool {
     let earliest = changed.min(backup).plus(due.since(changed));
-    changed <= release && earliest <= timer && now < due.max(release).plus(NOTICES_FIRST)
+    changed <= release
+        && earliest <= timer
+        && now < due.max(release).max(owned_since).plus(NOTICES_FIRST)
 }
 
 #[cfg(test)]
@@ -338,7 +340,7 @@ mod tests {
         ] {
             let notice = (at(changed), at(changed + settle));
             assert_eq!(
-                goes_first(notice, gap, timer, at(now)),
+                goes_first(notice, gap, timer, at(0), at(now)),
                 waits,
                 "{changed} {settle} {now}"
             );

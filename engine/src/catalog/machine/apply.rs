@@ -58,7 +58,11 @@ impl CatalogState {
                 self.adopt_corrections(index, at);
                 if Feature::Audiences.is_available_at(self.cluster.level) {
                     let position = index;
-                    self.resumed = Some(stored::Resumed { position, at });
+                    self.resumed = Some(stored::Resumed {
+                        position,
+                        at,
+                        released_at: None,
+                    });
                 }
                 self.cluster.position = index;
             }
@@ -241,8 +245,15 @@ impl CatalogState {
                 self.workspaces.change(change);
             }
             Some(Change::Sending(change)) => {
+                let was_held = self.sending.holds_timers();
                 if let Err(conflict) = self.sending.change(index, at, actor, change) {
                     return Some(conflict);
+                }
+                if was_held
+                    && !self.sending.holds_timers()
+                    && let Some(resumed) = &mut self.resumed
+                {
+                    resumed.released_at = Some(at);
                 }
             }
             Some(Change::Batch(batch)) => {

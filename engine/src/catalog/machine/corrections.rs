@@ -15,7 +15,11 @@ impl CatalogState {
         if self.journeys.is_empty() && self.audiences.all().next().is_none() {
             self.corrected = Some(stored::Resumed::default());
         } else {
-            self.corrected = Some(stored::Resumed { position, at });
+            self.corrected = Some(stored::Resumed {
+                position,
+                at,
+                released_at: None,
+            });
             self.position = position;
         }
     }
