@@ -143,6 +143,15 @@ impl Customer {
         self.owned().any(|owned| owned == identifier)
     }
 
+    /// Whether the customer has an identifier, and no conflict or unlink has left it with someone else.
+    pub fn is_known_by(&self, identifier: &Identifier) -> bool {
+        let links = &self.links;
+        self.owns(identifier)
+            || (self.identifiers.contains(identifier)
+                && !links.separated.contains(identifier)
+                && links.conflicts.iter().all(|c| c.identifier != *identifier))
+    }
+
     /// The key, then the linked identifiers.
     pub fn owned(&self) -> impl Iterator<Item = &Identifier> {
         let linked = self.links.linked.iter().map(|link| &link.identifier);

@@ -427,7 +427,7 @@ async fn list(
     let order = args.order.map_or(v1::ExecutionOrder::Unspecified, order_of);
     // the fields of its own are those that a server of any version knows
     let mut all = std::pin::pin!(client.list_by(v1::ListExecutionsRequest {
-        journey: f.journey.unwrap_or_default(),
+        journey: f.journey.clone().unwrap_or_default(),
         stage: f.stage.unwrap_or_default(),
         statuses: f.status.into_iter().map(|s| status_of(s).into()).collect(),
         customer: f.customer.as_ref().map(Identifier::wire),
@@ -477,6 +477,17 @@ async fn list(
             show::flags(&e),
         ]);
     }
+    if let Some(journey) = f.journey.filter(|_| shown == 0) {
+        // The stream of executions has no place for the server's warnings, but a count does.
+        let filter = v1::ExecutionFilter {
+            journeys: vec![journey],
+            ..Default::default()
+        };
+        let counted = client.count(filter, false).await.unwrap_or_default();
+        for warning in counted.warnings {
+            output.talk(format_args!("warning: {warning}"));
+        }
+    }
     if !output.json() {
         if table.is_empty() {
             output.talk("no executions");
@@ -499,6 +510,9 @@ async fn count(
 ) -> Result<Exit, CliError> {
     let counted = client.count(args.filter.wire(), args.by_stage).await;
     let counted = counted.map_err(CliError::reading)?;
+    for warning in &counted.warnings {
+        output.talk(format_args!("warning: {warning}"));
+    }
     if output.json() {
         output.value(&json::count(&counted));
         return Ok(Exit::Done);

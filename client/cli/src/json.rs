@@ -157,6 +157,7 @@ pub(super) fn count(counted: &v1::CountExecutionsResponse) -> Value {
     });
     json!({
         "count": counted.count,
+        "warnings": counted.warnings,
         "at_least": counted.at_least,
         "missing_shards": counted.missing_shards,
         "stages": stages.collect::<Vec<_>>(),

@@ -57,6 +57,7 @@ impl ExecutionRef {
                 customer: Some(customer.wire()),
                 journey: journey.clone(),
                 instance: instance.clone(),
+                identifiers: Vec::new(),
             },
         }
     }

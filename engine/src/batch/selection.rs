@@ -115,6 +115,7 @@ impl Selection {
             criteria: Criteria {
                 statuses: statuses.map_err(|error| error.to_string())?,
                 customers: Vec::new(),
+                keys: Vec::new(),
                 condition,
                 wire,
             },

@@ -23,12 +23,9 @@ impl Settings {
         &self,
         customer: &'c Customer,
     ) -> impl Iterator<Item = &'c Identifier> {
-        let links = &customer.links;
-        customer.identifiers.iter().filter(move |i| {
-            self.is_linkable(i)
-                && !customer.owns(i)
-                && !links.separated.contains(i)
-                && links.conflicts.iter().all(|c| c.identifier != **i)
-        })
+        customer
+            .identifiers
+            .iter()
+            .filter(move |i| self.is_linkable(i) && !customer.owns(i) && customer.is_known_by(i))
     }
 }

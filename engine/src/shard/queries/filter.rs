@@ -21,6 +21,8 @@ pub struct Criteria {
     pub statuses: Vec<Status>,
     /// The selected customers; empty for all.
     pub customers: Vec<Identifier>,
+    /// The keys under which the selected customers' executions may be stored. Other customers may have sent them too.
+    pub keys: Vec<Identifier>,
     /// The parsed `where`.
     pub condition: Option<Expression>,
 }
@@ -169,8 +171,13 @@ impl Criteria {
 
     /// Whether the customer's record is needed, for [`Criteria::customer`] or for the marks of batches.
     pub fn needs_customer(&self, e: &Execution) -> bool {
-        let is_key = self.customers.is_empty() || self.customers.contains(&e.customer);
-        !is_key || self.reads_record()
+        !self.selects_key(e) || self.reads_record()
+    }
+
+    fn selects_key(&self, e: &Execution) -> bool {
+        self.customers.is_empty()
+            || self.customers.contains(&e.customer)
+            || self.keys.contains(&e.customer)
     }
 
     /// Whether the customer is one of those selected, and the condition holds. One that cannot be computed does not.
@@ -185,9 +192,9 @@ impl Criteria {
         base.journey = version.and_then(|version| version.base.journey.clone());
         let scope = Scope::of_execution(customer, e, now);
         let holds = |condition: &Expression| condition.holds(&base, &scope) == Ok(true);
-        let is_theirs = |identifier| customer.identifiers.contains(identifier);
+        let is_theirs = |identifier| customer.is_known_by(identifier);
         let is_member = |name: &String| customer.audiences.is_member(Key::of(name), now);
-        (self.customers.is_empty() || self.customers.iter().any(is_theirs))
+        (self.selects_key(e) || self.customers.iter().any(is_theirs))
             && (self.wire.audiences.is_empty() || self.wire.audiences.iter().any(is_member))
             && self.condition.as_ref().is_none_or(holds)
     }

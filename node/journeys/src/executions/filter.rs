@@ -44,6 +44,7 @@ impl Filter {
             wire: v1::ExecutionFilter::default(),
             statuses: vec![Stands::Active, Stands::Held],
             customers: Vec::new(),
+            keys: Vec::new(),
             condition: None,
         });
         filter
@@ -75,6 +76,7 @@ impl Filter {
         filter.parts.push(Criteria {
             statuses: statuses("statuses", &request.statuses)?,
             customers: customer.into_iter().collect(),
+            keys: Vec::new(),
             condition: None,
             wire: v1::ExecutionFilter {
                 journeys: given(request.journey),
@@ -105,9 +107,9 @@ impl Filter {
             return Ok(self);
         }
         for part in &mut self.parts {
-            for named in part.customers.clone() {
-                let customer = customer_or_empty(api, call, &self.workspace, &named).await?;
-                part.customers.extend(customer.owned().cloned());
+            for named in &part.customers {
+                let customer = customer_or_empty(api, call, &self.workspace, named).await?;
+                part.keys.extend(customer.owned().cloned());
             }
         }
         Ok(self)
@@ -251,6 +253,7 @@ async fn part(wire: v1::ExecutionFilter) -> Result<Criteria, Status> {
     Ok(Criteria {
         statuses: statuses("filter.statuses", &wire.statuses)?,
         customers,
+        keys: Vec::new(),
         condition,
         wire,
     })

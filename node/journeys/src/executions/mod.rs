@@ -6,6 +6,7 @@ pub(crate) mod filter;
 pub(crate) mod joined;
 pub mod list;
 pub(crate) mod ordered;
+mod queries;
 mod refusal;
 mod register;
 mod rows;
@@ -121,22 +122,6 @@ impl ExecutionsService {
         };
         let (options, method) = (request.options.as_ref(), rpc::executions::Get);
         read_target(&self.api, &call, &target, (method, &request), options, read).await
-    }
-
-    pub(crate) async fn list(
-        &self,
-        call: CallContext,
-        request: v1::ListExecutionsRequest,
-    ) -> Result<v1::ListExecutionsResponse, Status> {
-        list::list(&self.api, request, &call).await
-    }
-
-    pub(crate) async fn count(
-        &self,
-        call: CallContext,
-        request: v1::CountExecutionsRequest,
-    ) -> Result<v1::CountExecutionsResponse, Status> {
-        count::count(&self.api, &request, &call).await
     }
 
     /// Reads a page of a timeline.

@@ -160,6 +160,7 @@ pub(crate) async fn ordered(
         next_page_token: token.encode(),
         executions: all.into_iter().map(|(_, e)| e).collect(),
         missing_shards,
+        ..Default::default()
     })
 }
 

@@ -1,7 +1,7 @@
 //! Registers the RPCs for executions.
 
 use super::watch::{self, WatchService};
-use super::{ExecutionsService, timeline};
+use super::{ExecutionsService, queries, timeline};
 use crate::limits;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::registry::Registry;
@@ -11,12 +11,12 @@ use tokio::sync::Semaphore;
 
 pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, ExecutionsService::from(registry.api.clone()) => executions {
-        Get => ExecutionsService::get, Receiver, ExecutionsRead;
-        List => ExecutionsService::list, Receiver, ExecutionsRead;
-        Count => ExecutionsService::count, Receiver, ExecutionsRead;
+        Get => queries::get, Receiver, ExecutionsRead;
+        List => queries::list, Receiver, ExecutionsRead;
+        Count => queries::count, Receiver, ExecutionsRead;
         CountByWeek => ExecutionsService::count_by_week, Receiver, ExecutionsRead;
         Timeline => ExecutionsService::timeline, Receiver, ExecutionsRead;
-        Why => ExecutionsService::why, Receiver, ExecutionsRead;
+        Why => queries::why, Receiver, ExecutionsRead;
         Override => ExecutionsService::r#override, Receiver, ExecutionsOverride;
         Migrate => ExecutionsService::migrate, Receiver, ExecutionsOverride, needs Migration;
         Hold => ExecutionsService::hold, Receiver, ExecutionsAct;

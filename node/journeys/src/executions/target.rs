@@ -1,5 +1,6 @@
 //! Finds the customer or execution that a request names, following the pointers of merged customers.
 
+use sojourn_engine::catalog::View;
 use sojourn_engine::convert::api::execution_to;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::CustomerKey;
@@ -126,6 +127,10 @@ pub fn target(reference: Option<v1::ExecutionRef>) -> Result<Target, Status> {
         return Err(errors::invalid_field("execution", "it is missing"));
     };
     let space = workspace(&r.workspace)?.to_owned();
+    if !r.identifiers.is_empty() {
+        let why = "only Get and Why accept it, in place of `customer` and `id`";
+        return Err(errors::invalid_field("execution.identifiers", why));
+    }
     if !r.id.is_empty() {
         let id: ExecutionId =
             r.id.parse()
@@ -271,19 +276,6 @@ impl Target {
         }
     }
 
-    /// The error for a journey that has never been published, which usually means a misspelt name.
-    fn unknown_journey(&self, shard: &Shard) -> Option<Status> {
-        let (view, journey) = (shard.view(), &self.journey);
-        let known = &view.workspace_or_empty(&self.workspace).journeys;
-        (!journey.is_empty() && !known.contains_key(journey)).then(|| {
-            let text = format!(
-                "there is no journey {journey:.128} in workspace {}; see `sojourn journey list`",
-                self.workspace
-            );
-            errors::unknown_name("execution.journey", &text)
-        })
-    }
-
     fn not_found(&self, bucket: &Bucket) -> Status {
         if let Some(c) = bucket.iter().find(|c| self.is(c) && self.is_listed(c))
             && c.quarantined.is_empty()
@@ -311,6 +303,14 @@ impl Target {
             format!("{what} in workspace {}", self.workspace),
         )
     }
+}
+
+/// Says so if a journey has never been published, which usually means that its name is misspelt.
+pub(super) fn unknown_journey(view: &View, workspace: &str, journey: &str) -> Option<String> {
+    let known = &view.workspace_or_empty(workspace).journeys;
+    (!journey.is_empty() && !known.contains_key(journey)).then(|| {
+        format!("there is no journey {journey:.128} in workspace {workspace}; see `sojourn journey list`")
+    })
 }
 
 /// Reads where it may wait for the disk: who is away, and what ended, is in history.
@@ -355,7 +355,10 @@ pub fn find(shard: Arc<Shard>, seen: &ReadFreshness, target: &Target) -> Result<
     let found = target.of(&shard, &bucket).map_err(|e| unreadable(&e))?;
     let Some((customer, execution)) = found else {
         let elsewhere = target.ended_elsewhere(&shard, &bucket);
-        let status = elsewhere.or_else(|| target.unknown_journey(&shard));
+        let status = elsewhere.or_else(|| {
+            let text = unknown_journey(&shard.view(), &target.workspace, &target.journey)?;
+            Some(errors::unknown_name("execution.journey", &text))
+        });
         return Err(status.unwrap_or_else(|| target.not_found(&bucket)));
     };
     Ok(Found {

@@ -62,7 +62,7 @@ fn settings(api: &ApiContext, workspace: &str) -> Result<Settings, Status> {
     })
 }
 
-fn identifiers(field: &str, sent: &[v1::Identifier]) -> Result<Vec<Identifier>, Status> {
+pub(crate) fn identifiers(field: &str, sent: &[v1::Identifier]) -> Result<Vec<Identifier>, Status> {
     let each = sent.iter().enumerate();
     each.map(|(index, sent)| identifier(&format!("{field}[{index}]"), Some(sent.clone())))
         .collect()
