@@ -28,6 +28,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         // The same goes for this rare field and the cause of every decision.
         .boxed(".sojourn.stored.v1.CommandCause.left")
         .boxed(".sojourn.stored.v1.CustomerState.expired")
+        .boxed(".sojourn.v1.Signal.json")
         .codec_path("crate::codec::NamingCodec")
         .compile_fds_with_config(set, config)?;
     Ok(())
@@ -61,6 +62,8 @@ fn rpc_types(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
             };
             let [request, response] = [method.input_type(), method.output_type()]
                 .map(|message| message.replace(".sojourn.v1.", "crate::v1::"));
+            // The two have one wire format. Decoding each signal separately keeps a malformed one from ending the stream.
+            let request = request.replace("::SendStreamRequest", "::StreamRequest");
             writeln!(
                 code,
                 "/// `{path}`.
@@ -114,11 +117,13 @@ fn scopes(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
             )?,
             None => writeln!(code, "const SCOPE: Scope = Scope::Cluster;")?,
         }
-        if let Some(path) = field_path(&messages, request, "actor", "as_mut") {
-            writeln!(
-                code,
-                "fn actor_mut(&mut self) -> Option<&mut String> {{ Some(&mut self.{path}) }}"
-            )?;
+        for field in ["workspace", "actor"] {
+            if let Some(path) = field_path(&messages, request, field, "as_mut") {
+                writeln!(
+                    code,
+                    "fn {field}_mut(&mut self) -> Option<&mut String> {{ Some(&mut self.{path}) }}"
+                )?;
+            }
         }
         writeln!(code, "}}")?;
     }

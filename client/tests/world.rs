@@ -233,6 +233,15 @@ impl signals_server::Signals for Node {
         Err(Status::unimplemented("not part of this world"))
     }
 
+    type SendStreamStream = Self::StreamStream;
+
+    async fn send_stream(
+        &self,
+        _: Request<Streaming<v1::SendStreamRequest>>,
+    ) -> Result<Response<Self::SendStreamStream>, Status> {
+        Err(Status::unimplemented("not part of this world"))
+    }
+
     type StreamStream = Pin<Box<dyn Stream<Item = Result<v1::StreamResponse, Status>> + Send>>;
 
     async fn stream(

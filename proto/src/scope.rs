@@ -23,6 +23,11 @@ pub trait Scoped {
         None
     }
 
+    /// The same field, for filling in its default.
+    fn workspace_mut(&mut self) -> Option<&mut String> {
+        None
+    }
+
     /// The `actor` field, unless it or the message that holds it is missing.
     fn actor_mut(&mut self) -> Option<&mut String> {
         None

@@ -28,6 +28,10 @@ pub async fn acknowledged_is_never_lost(client: &Client, receipts: &[Receipt]) -
         let bare = |receipt: &Receipt| Receipt {
             duplicate: false,
             content_differs: false,
+            notes: (receipt.notes.iter())
+                .filter(|note| *note != sojourn_engine::shard::receipt::REUSED_ID)
+                .cloned()
+                .collect(),
             ..receipt.clone()
         };
         ensure!(

@@ -148,7 +148,8 @@ fn lines(receipt: &Receipt) -> String {
         };
         lines.push(format!("{again}{} {fate} ({execution})", part.journey));
     }
-    if receipt.content_differs {
+    // Servers up to 0.3.0 add no note of their own.
+    if receipt.content_differs && receipt.notes.is_empty() {
         lines.push(
             "note: an earlier signal with this id had different content; this one was ignored"
                 .to_owned(),

@@ -41,6 +41,25 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
             description,
         });
     };
+    if let Some(json) = sent.json.take() {
+        if json.data.is_empty() && json.attributes.is_empty() {
+            add(
+                "json",
+                "expected JSON text in `json.data` or `json.attributes`".into(),
+            );
+        }
+        let v1::SignalJson { data, attributes } = *json;
+        for (field, text, bytes) in [
+            ("data", data, &mut sent.data),
+            ("attributes", attributes, &mut sent.attributes),
+        ] {
+            if bytes.is_empty() {
+                *bytes = text.into();
+            } else if !text.is_empty() {
+                add(field, format!("cannot be combined with `json.{field}`"));
+            }
+        }
+    }
     let mut identifiers = Vec::with_capacity(sent.identifiers.len());
     for (i, identifier) in sent
         .identifiers
@@ -218,6 +237,7 @@ pub fn signal_to(signal: &Signal) -> v1::Signal {
         schema_version: String::new(),
         exact_time: false,
         unless_erased_since: None,
+        json: None,
         history: match signal.history {
             true => v1::History::More.into(),
             false => v1::History::Unspecified.into(),

@@ -8,6 +8,10 @@ use crate::request::Input;
 use bytes::Bytes;
 use sojourn_proto::{stored, v1};
 
+/// The note on a duplicate whose content differs from the original's.
+pub const REUSED_ID: &str =
+    "an earlier signal with this id had different content; this one was ignored";
+
 /// The receipt of an applied decision.
 pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
     let (signal_id, source) = match &decision.cause {
@@ -73,9 +77,12 @@ fn part(decision: &Decision, part: &super::decision::DecisionPart) -> v1::Receip
     }
 }
 
-/// The same receipt for a repetition.
+/// Turns the original receipt into that of a duplicate.
 pub fn duplicate(mut first: v1::Receipt, content_differs: bool) -> v1::Receipt {
     first.duplicate = true;
     first.content_differs = content_differs;
+    first
+        .notes
+        .extend(content_differs.then(|| REUSED_ID.to_owned()));
     first
 }

@@ -12,6 +12,7 @@ use sojourn_proto::rpc::SERVICES;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
+use tonic::codec::CompressionEncoding::Gzip;
 use tonic::service::Routes;
 use tonic::service::interceptor::InterceptedService;
 use tonic_health::ServingStatus;
@@ -54,7 +55,7 @@ async fn serve(
         .layer(pages)
         .layer(tonic_web::GrpcWebLayer::new())
         .add_routes(services)
-        .add_service(health_service)
+        .add_service(health_service.accept_compressed(Gzip))
         .add_service(InterceptedService::new(reflection::v1(), any_identity(api)))
         .add_service(InterceptedService::new(
             reflection::v1alpha(),

@@ -136,8 +136,10 @@ async fn refusal(channel: &Channel, rpc: &Rpc, token: &str) -> Result<Option<(Co
         .await
     {
         Err(status) => (status.code(), reason(&status)),
-        // This stream reports on each signal separately.
-        Ok(mut acks) if rpc.path == "/sojourn.v1.Signals/Stream" => {
+        // These streams report on each signal separately.
+        Ok(mut acks)
+            if rpc.path.starts_with("/sojourn.v1.Signals/") && rpc.path.ends_with("Stream") =>
+        {
             let response = v1::StreamResponse::decode(acks.message().await?.context("no ack")?)?;
             let result = response.acks.into_iter().find_map(|ack| ack.result?.result);
             let Some(v1::item_result::Result::Error(error)) = result else {

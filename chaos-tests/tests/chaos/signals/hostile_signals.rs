@@ -419,6 +419,7 @@ async fn odd_data_that_is_valid_is_kept_as_it_is() -> Result<()> {
     // the same id with other content is the first one, and says so
     let other = send(&client, signal("h.up", &good, "odd").data_bytes("{}")).await?;
     ensure!(other.duplicate && other.content_differs, "{other:?}");
+    ensure!(again.notes.is_empty() && other.notes.concat().contains("different content"));
     // a time that lies ahead is taken as now, and noted
     let ahead = jiff::Timestamp::from_microsecond(crate::support::now() + 86_400_000_000)?;
     let receipt = send(&client, signal("h.back", &good, "ahead").time(ahead)).await?;

@@ -49,6 +49,7 @@ fn only_the_listed_fields_are_omitted() {
         "IdentifierLink.backfill",
         "Signal.exact_time",
         "Signal.history",
+        "Signal.json",
         "Signal.schema_version",
         "Signal.unless_erased_since",
         "Timer.behind",

@@ -17,7 +17,7 @@ use serde::Deserializer as _;
 use serde::de::{Error as _, SeqAccess, Visitor};
 use serde_json::value::{RawValue, to_raw_value};
 use sha2::{Digest, Sha256};
-use sojourn_engine::access::{AccessState, EVERYWHERE};
+use sojourn_engine::access::AccessState;
 use sojourn_formats::{cloud_event_from_json, is_text_media_type};
 use sojourn_node_runtime::access::{self, Caller};
 use sojourn_node_runtime::context::ApiContext;
@@ -57,14 +57,6 @@ fn media_type(headers: &HeaderMap) -> String {
     media.trim().to_ascii_lowercase()
 }
 
-/// The workspace of a request that names none: the caller's only one, or else `default`.
-fn own_workspace<'a>(state: &'a AccessState, caller: &Caller) -> &'a str {
-    match caller.places(state)[..] {
-        [only] if only != EVERYWHERE => only,
-        _ => "",
-    }
-}
-
 /// The source that a service account's events get: its first allowed source, or else its name.
 fn own_source(state: &AccessState, caller: &Caller) -> Option<String> {
     let account = caller.record(state).filter(|p| p.account.is_some())?;
@@ -98,7 +90,7 @@ pub async fn take(
     };
     let named = headers.get(WORKSPACE).and_then(|v| v.to_str().ok());
     let state = api.catalog.access();
-    let space = match workspace(named.unwrap_or_else(|| own_workspace(&state, &caller))) {
+    let space = match workspace(named.unwrap_or_else(|| caller.own_workspace(&state))) {
         Ok(space) => space.to_owned(),
         Err(status) => return answer::refused(StatusCode::BAD_REQUEST, status.message()),
     };

@@ -81,12 +81,16 @@ impl SignalsService {
         send_batch(&self.api, call, request).await
     }
 
-    pub(crate) async fn stream(
+    pub(crate) async fn stream<R: Rpc + 'static>(
         &self,
         opened: CallContext,
         mut incoming: Streaming<v1::StreamRequest>,
     ) -> Result<AckStream, Status> {
-        // each signal of the stream has its own time
+        let operation = R::PATH;
+        let own_workspace = opened
+            .caller
+            .own_workspace(&self.api.catalog.access())
+            .to_owned();
         let (answers_tx, mut replies) = mpsc::unbounded_channel::<(u64, Reply)>();
         let (acks_tx, acks) = mpsc::channel::<Result<v1::StreamResponse, Status>>(16);
         let api = self.api.clone();
@@ -104,11 +108,11 @@ impl SignalsService {
         let (reader_window, reader_acks) = (window.clone(), acks_tx.clone());
         tokio::spawn(async move {
             let closing = &api.closing;
-            let mut access = SourceCheck::new(&api, &opened, signals::Stream::PATH);
+            let mut access = SourceCheck::new(&api, &opened, operation);
             // Refused consent will be sent again, and would lift an opt-out that had overtaken it.
             let mut refused_consent = false;
             while let Some(Some(next)) = closing.run_until_cancelled(incoming.next()).await {
-                let request = match next {
+                let mut request = match next {
                     Ok(request) => request,
                     Err(status) => {
                         // the stream itself is broken; what was taken is still answered
@@ -135,6 +139,9 @@ impl SignalsService {
                         room
                     }
                 };
+                if request.workspace.is_empty() {
+                    request.workspace.clone_from(&own_workspace);
+                }
                 let number = request.number;
                 let decoded = sojourn_proto::codec::decode::<v1::Signal>(request.signal.clone());
                 let mut prepared = decoded.and_then(|signal| {

@@ -8,7 +8,8 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
     rpcs!(registry, SignalsService::from(registry.api.clone()) => signals {
         Send => SignalsService::send, Direct, SignalsSend;
         SendBatch => SignalsService::send_batch, Direct, SignalsSend;
-        Stream => SignalsService::stream, Direct, SignalsSend;
+        SendStream => SignalsService::stream::<rpc::signals::SendStream>, Direct, SignalsSend;
+        Stream => SignalsService::stream::<rpc::signals::Stream>, Direct, SignalsSend;
         ListUnmatched => SignalsService::list_unmatched, Receiver, SignalsRead;
     });
 }

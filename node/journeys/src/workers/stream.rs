@@ -26,12 +26,19 @@ impl WorkersService {
         mut incoming: Streaming<v1::WorkRequest>,
     ) -> Result<WorkStream, Status> {
         let first = incoming.next().await.transpose()?;
-        let Some(Some(v1::work_request::What::Subscribe(subscribe))) = first.map(|f| f.what) else {
+        let Some(Some(v1::work_request::What::Subscribe(mut subscribe))) = first.map(|f| f.what)
+        else {
             return Err(errors::invalid_field(
                 "subscribe",
                 "it must be the first message",
             ));
         };
+        if subscribe.workspace.is_empty() {
+            subscribe.workspace = call
+                .caller
+                .own_workspace(&self.api.catalog.access())
+                .to_owned();
+        }
         let admission = Admission {
             caller: call.caller,
             rule: Rule::Needs(Permission::ActionsWork),

@@ -168,6 +168,14 @@ impl Caller {
         places
     }
 
+    /// The workspace of a request that names none: the caller's only one, or else an empty name, which means `default`.
+    pub fn own_workspace<'a>(&self, state: &'a AccessState) -> &'a str {
+        match self.places(state)[..] {
+            [only] if only != EVERYWHERE && only != "default" => only,
+            _ => "",
+        }
+    }
+
     /// The signal sources that the caller may use, or `None` if it may use any.
     pub fn sources(&self, state: &AccessState) -> Option<Vec<String>> {
         let account = self.record(state).and_then(|p| p.account.as_ref());

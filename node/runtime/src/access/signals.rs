@@ -53,7 +53,8 @@ impl SourceCheck {
             caller.check(&state, clock::wall().0).map_err(refuse)?;
             authorize(&state, &caller, Permission::SignalsSend, Some(workspace)).map_err(refuse)?;
             // Opening the stream named no workspace, and a source says more about a program than its user agent.
-            if caller.via == Via::Anonymous && operation == signals::Stream::PATH {
+            let is_stream = [signals::Stream::PATH, signals::SendStream::PATH].contains(&operation);
+            if caller.via == Via::Anonymous && is_stream {
                 let (callers, program) = (&api.observed.anonymous, format!("source {source}"));
                 callers.note(caller.address, &program, workspace);
             }

@@ -8,6 +8,7 @@ use crate::context::ApiContext;
 use crate::forward::context::{CallContext, FromPeer};
 use axum::body::Body;
 use futures::future::BoxFuture;
+use sojourn_engine::access::Permission;
 use sojourn_proto::scope::Scope;
 use std::sync::Arc;
 use std::task::Poll;
@@ -27,6 +28,20 @@ pub(super) fn authenticate_and_serve(
             (row.serve)(api.clone(), request)
         }
         Err(status) => Box::pin(std::future::ready(status.into_http())),
+    }
+}
+
+/// Puts the caller's own workspace into a request that names none. A workspace is deleted only by name.
+pub(super) fn default_workspace(
+    api: &ApiContext,
+    call: &CallContext,
+    spec: &Spec,
+    field: Option<&mut String>,
+) {
+    if let Some(field) = field.filter(|name| name.is_empty() && !call.forwarded)
+        && spec.rule != Rule::Needs(Permission::WorkspaceDelete)
+    {
+        field.push_str(call.caller.own_workspace(&api.catalog.access()));
     }
 }
 

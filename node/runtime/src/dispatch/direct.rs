@@ -1,7 +1,7 @@
 //! Serves signals and workers with their own types, which saves boxing and copying each message.
 
 use super::Responses;
-use super::admit::{authorise, until_lapsed};
+use super::admit::{authorise, default_workspace, until_lapsed};
 use super::table::{Conditions, HttpResponse, Outcome, Row, Spec};
 use crate::access::Admission;
 use crate::context::ApiContext;
@@ -11,6 +11,7 @@ use sojourn_proto::codec::NamingCodec;
 use sojourn_proto::rpc::{Bidirectional, Rpc, Unary};
 use sojourn_proto::scope::Scoped;
 use std::sync::Arc;
+use tonic::codec::CompressionEncoding::Gzip;
 use tonic::server::Grpc;
 use tonic::{Request, Response, Status, Streaming};
 use tower::service_fn;
@@ -86,13 +87,16 @@ impl Row {
     {
         let spec = Spec::new(R::PATH, Input::<R>::SCOPE, conditions);
         let serve = move |api: Arc<ApiContext>, request| {
-            let server = Grpc::new(NamingCodec::default()).max_decoding_message_size(spec.limit);
+            let server = Grpc::new(NamingCodec::default())
+                .accept_compressed(Gzip)
+                .max_decoding_message_size(spec.limit);
             let handler = handler.clone();
             R::Shape::serve(server, request, move |request| {
                 let (api, handler) = (api.clone(), handler.clone());
                 Box::pin(async move {
                     let call = CallContext::of(&request)?;
-                    let (metadata, extensions, input) = request.into_parts();
+                    let (metadata, extensions, mut input) = request.into_parts();
+                    default_workspace(&api, &call, &spec, input.workspace_mut());
                     let headers = (&metadata, &extensions);
                     let admission = authorise(&api, &call, &spec, headers, input.workspace())?;
                     drop((metadata, extensions));

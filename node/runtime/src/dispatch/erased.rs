@@ -1,6 +1,6 @@
 //! Serves every RPC that has a single request message, without knowing its types.
 
-use super::admit::{authorise, until_lapsed, workspace_of};
+use super::admit::{authorise, default_workspace, until_lapsed, workspace_of};
 use super::table::{Decoded, HttpResponse, Prepared, Reply, Row, Spec};
 use super::{Responses, gated_at_catalog_owner};
 use crate::audit::{AuditedCall, downloads};
@@ -11,6 +11,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use sojourn_proto::codec::RawCodec;
 use std::sync::Arc;
+use tonic::codec::CompressionEncoding::Gzip;
 use tonic::server::Grpc;
 use tonic::{Request, Status};
 
@@ -24,7 +25,9 @@ pub(super) fn row(spec: Spec, decode: Decode) -> Row {
         let handler = tower::service_fn(move |request| {
             Box::pin(handle(api.clone(), spec, decode.clone(), request))
         });
-        let mut server = Grpc::new(RawCodec).max_decoding_message_size(spec.limit);
+        let mut server = Grpc::new(RawCodec)
+            .accept_compressed(Gzip)
+            .max_decoding_message_size(spec.limit);
         // On the wire, a unary response is a stream of one message.
         Box::pin(async move { server.server_streaming(handler, request).await })
     };
@@ -45,6 +48,7 @@ async fn handle(
     let call = CallContext::of(&request);
     let (metadata, extensions, encoded) = request.into_parts();
     let (mut request, call) = (decode(encoded)?, call?);
+    default_workspace(&api, &call, &spec, request.workspace_mut());
     let headers = (&metadata, &extensions);
     let admission = authorise(&api, &call, &spec, headers, request.workspace())?;
     if let (Some(_), Some(actor)) = (&admission, request.actor_mut()) {

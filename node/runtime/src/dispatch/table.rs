@@ -239,6 +239,8 @@ impl<R: Rpc> Respond<R> for ServerStreaming {
 pub(super) trait Decoded: Send + Sync {
     /// The workspace that the request names.
     fn workspace(&self) -> Option<&str>;
+    /// The request's `workspace` field.
+    fn workspace_mut(&mut self) -> Option<&mut String>;
     /// The request's `actor` field.
     fn actor_mut(&mut self) -> Option<&mut String>;
     /// Encodes the request as it is now.
@@ -269,6 +271,10 @@ struct Call<R: Rpc, S> {
 impl<R: Rpc<Request: Scoped>, S: Send + Sync + 'static> Decoded for Call<R, S> {
     fn workspace(&self) -> Option<&str> {
         self.request.workspace()
+    }
+
+    fn workspace_mut(&mut self) -> Option<&mut String> {
+        self.request.workspace_mut()
     }
 
     fn actor_mut(&mut self) -> Option<&mut String> {

@@ -4,6 +4,7 @@ use sojourn_proto::DESCRIPTORS;
 use sojourn_proto::rpc::SERVICES;
 use std::sync::{Arc, LazyLock};
 use std::task::{Context, Poll};
+use tonic::codec::CompressionEncoding::Gzip;
 use tonic::server::NamedService;
 use tonic_reflection::server::{Builder, v1, v1alpha};
 use tower::util::Oneshot;
@@ -18,11 +19,16 @@ const STANDARD: [&str; 3] = [
 const VALID: &str = "the embedded schemas are valid";
 
 pub(super) fn v1() -> Lazy<v1::ServerReflectionServer<impl v1::ServerReflection>> {
-    Lazy::new(|| builder().build_v1().expect(VALID))
+    Lazy::new(|| builder().build_v1().expect(VALID).accept_compressed(Gzip))
 }
 
 pub(super) fn v1alpha() -> Lazy<v1alpha::ServerReflectionServer<impl v1alpha::ServerReflection>> {
-    Lazy::new(|| builder().build_v1alpha().expect(VALID))
+    Lazy::new(|| {
+        builder()
+            .build_v1alpha()
+            .expect(VALID)
+            .accept_compressed(Gzip)
+    })
 }
 
 /// Lists only the services of this port, although the schemas have others.
