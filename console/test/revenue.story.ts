@@ -98,8 +98,24 @@ async function looksRight(user: User, name: string) {
   expect(await user.barriers()).toEqual([]);
 }
 
-const choose = (within: Locator, label: string, option: string) =>
-  within.getByLabel(label, { exact: true }).selectOption({ label: option });
+async function choose(within: Locator, label: string, option: string) {
+  const select = within.getByLabel(label, { exact: true });
+  // Unlike `selectOption`, this reports the options that were offered.
+  await expect.poll(() => select.locator("option").allTextContents()).toContain(option);
+  await select.selectOption({ label: option });
+}
+
+test("the card editor offers the activities once a large workspace has been read", async () => {
+  await api.dashboards.put({ workspace, text: "{ dashboard: large }", actor: "Ada" });
+  const user = await User.with(browser, inject("console"));
+  await user.open(`${here}/analytics/large`);
+  const preparing = { status: 503, json: { code: "unavailable", message: "the paths are still being read" } };
+  await user.page.route("**/sojourn.v1.Paths/Report", (route) => route.fulfill(preparing), { times: 3 });
+  await user.click(user.button("Add card"));
+  const dialog = user.page.getByRole("dialog");
+  await dialog.getByRole("button", { name: "Funnel" }).click();
+  await choose(dialog, "Add a step", "paid");
+});
 
 test("revenue by currency is built with the mouse, and a filter narrows its numbers and their records", async () => {
   await api.dashboards.put({ workspace, text: "{ dashboard: sales, title: Sales }", actor: "Ada" });

@@ -40,7 +40,7 @@ export interface Read<T> {
 }
 
 export interface AskOptions {
-  /** Milliseconds between two calls; `false`: once. */
+  /** Milliseconds between two calls. With `false`, the call is repeated only while it fails with a temporary error. */
   every?: number | false;
   /** Nothing is asked while this is false. */
   when?: boolean;
@@ -56,7 +56,7 @@ export function useAnswer<T>(
   const { data, error, dataUpdatedAt, refetch } = useQuery({
     queryKey: key,
     queryFn: ({ signal }) => ask(signal),
-    refetchInterval: every,
+    refetchInterval: ({ state }) => every || (state.error && toApiError(state.error).passing ? refresh : false),
     enabled: when,
     placeholderData: (before, query) =>
       keep !== undefined && key.slice(0, keep).every((part, at) => part === query?.queryKey[at]) ? before : undefined,
