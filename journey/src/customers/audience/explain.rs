@@ -95,9 +95,6 @@ impl Audience {
         let mut times = self
             .when
             .turning_points(&self.base, &Scope::of_customer(customer, now));
-        for measure in self.measures() {
-            measure.turning_points(&customer.audiences, &mut times);
-        }
         times.retain(|time| *time > now);
         times.sort_unstable();
         times.dedup();
@@ -121,3 +118,6 @@ impl Audiences {
         })
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -11,6 +11,7 @@ use crate::reading::{self, Rules};
 use crate::signal::Signal;
 use crate::time::{Span, Time};
 use crate::value::Value;
+use std::cmp::Ordering;
 
 const SLOTS: i64 = 100;
 /// Sums are kept in millionths.
@@ -189,6 +190,15 @@ impl Measure {
         self.period.map(|period| end.plus(period))
     }
 
+    /// How many of a tally's oldest slots no longer count.
+    fn expired(&self, tally: &Tally, now: Time) -> usize {
+        let is_over = |slot: &(i64, i64)| self.end_of(slot.0).is_some_and(|end| end <= now);
+        match tally.slots.first().is_some_and(is_over) {
+            true => tally.slots.partition_point(is_over),
+            false => 0,
+        }
+    }
+
     /// A time before which it [keeps](Measure::keeps) no signal.
     pub(super) fn kept_from(&self, now: Time) -> Time {
         if !self.is_total() {
@@ -295,7 +305,8 @@ impl Measure {
     /// Drops the slots and the gap that can no longer affect a result.
     pub(super) fn prune(&self, tally: &mut Tally, now: Time) {
         if self.is_total() {
-            tally.slots.retain(|slot| self.end_of(slot.0) > Some(now));
+            let expired = self.expired(tally, now);
+            tally.slots.drain(..expired);
             tally.gap.take_if(|gap| !self.keeps(*gap, now));
             tally.failed.take_if(|failed| !self.keeps(*failed, now));
         } else if let Some(latest) = tally.slots.first() {
@@ -348,10 +359,13 @@ impl Measure {
         now: Time,
         reading: Reading,
     ) -> Result<Value, Miss> {
-        let slots = memberships.tally(self.key).into_iter();
-        let slots = slots.flat_map(|tally| &tally.slots);
-        let counted = slots.filter(|slot| self.end_of(slot.0).is_none_or(|end| end > now));
-        let total = counted.map(|slot| slot.1).reduce(i64::saturating_add);
+        let tally = memberships.tally(self.key);
+        let counted = tally.map_or(&[][..], |tally| &tally.slots[self.expired(tally, now)..]);
+        let total = (!counted.is_empty()).then(|| {
+            counted
+                .iter()
+                .fold(0_i64, |total, slot| total.saturating_add(slot.1))
+        });
         let is_complete = |from: Time| from <= now;
         if total.is_none()
             && self.has_period()
@@ -378,11 +392,40 @@ impl Measure {
         })
     }
 
-    /// Adds every time at which the value may change without an input.
-    pub(super) fn turning_points(&self, memberships: &Memberships, into: &mut Vec<Time>) {
+    /// Adds the end of the last slot, and of each slot whose expiry takes the total to, from or across `bound`.
+    fn crossings(&self, slots: &[(i64, i64)], bound: f64, into: &mut Vec<Time>) {
+        let is_count = matches!(self.kind, Kind::Count);
+        let units = if is_count { 1.0 } else { UNITS };
+        let (mut total, mut magnitude, mut later) = (0_i64, 0_i64, None);
+        for &(slot, amount) in slots.iter().rev() {
+            total = total.saturating_add(amount);
+            magnitude = magnitude.saturating_add(amount.saturating_abs());
+            let side = (total as f64 / units).partial_cmp(&bound);
+            // A sum that overflows depends on the order of addition, so this total may not be the one that is read.
+            if side != later || magnitude == i64::MAX {
+                into.extend(self.end_of(slot));
+            }
+            // Older slots can only raise a count.
+            if is_count && side == Some(Ordering::Greater) {
+                break;
+            }
+            later = side;
+        }
+    }
+
+    /// Adds every time at which the value, or only its comparison with a `bound`, may change without an input.
+    pub(crate) fn turning_points(
+        &self,
+        memberships: &Memberships,
+        bound: Option<f64>,
+        into: &mut Vec<Time>,
+    ) {
         into.extend(self.complete_from(memberships));
         if let Some(tally) = memberships.tally(self.key) {
-            into.extend(tally.slots.iter().filter_map(|slot| self.end_of(slot.0)));
+            match bound {
+                Some(bound) => self.crossings(&tally.slots, bound, into),
+                None => into.extend(tally.slots.iter().filter_map(|slot| self.end_of(slot.0))),
+            }
             into.extend(
                 tally
                     .failed

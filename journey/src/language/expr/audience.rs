@@ -179,6 +179,22 @@ fn compared_with_now(node: &Node) -> Option<&Node> {
     }
 }
 
+/// A measure, and the fixed value that it is compared with.
+fn compared_measure(node: &Node) -> Option<(&Measure, &Node)> {
+    use Op::{Equal, Greater, GreaterOrEqual, Less, LessOrEqual, NotEqual};
+    let Node::Binary(Equal | NotEqual | Less | LessOrEqual | Greater | GreaterOrEqual, sides) =
+        node
+    else {
+        return None;
+    };
+    match sides.as_ref() {
+        [Node::Measure(measure), other] | [other, Node::Measure(measure)] if is_fixed(other) => {
+            Some((&**measure, other))
+        }
+        _ => None,
+    }
+}
+
 /// Whether a value is the same at all times, and for all elements of an enclosing macro.
 fn is_fixed(node: &Node) -> bool {
     match node {
@@ -277,17 +293,29 @@ impl Expression {
         eval.condition(&self.node, "when")
     }
 
-    /// The times at which a comparison with `now` may change its result.
+    /// The times at which an audience's condition may change its result without an input.
     pub(crate) fn turning_points(&self, base: &Base, scope: &Scope<'_>) -> Vec<Time> {
-        let mut times = Vec::new();
-        let mut pending = Vec::from_iter(self.uses("now").then_some(&self.node));
+        let (memberships, mut times) = (&scope.customer.audiences, Vec::new());
+        if self.measures().is_empty() && !self.uses("now") {
+            return times;
+        }
+        let mut pending = vec![&self.node];
         while let Some(node) = pending.pop() {
-            let Some(other) = compared_with_now(node) else {
+            if let Some(other) = compared_with_now(node) {
+                if let Ok(Value::Timestamp(time)) = Eval::new(base, scope).eval(other).as_deref() {
+                    times.extend([*time, time.plus(Span(1))]);
+                }
+            } else if let Some((measure, other)) = compared_measure(node) {
+                let bound = match Eval::new(base, scope).eval(other).as_deref() {
+                    Ok(Value::Int(number)) => Some(*number as f64),
+                    Ok(Value::Double(number)) => Some(*number),
+                    _ => None,
+                };
+                measure.turning_points(memberships, bound, &mut times);
+            } else if let Node::Measure(measure) = node {
+                measure.turning_points(memberships, None, &mut times);
+            } else {
                 pending.extend(operands(node));
-                continue;
-            };
-            if let Ok(Value::Timestamp(time)) = Eval::new(base, scope).eval(other).as_deref() {
-                times.extend([*time, time.plus(Span(1))]);
             }
         }
         times
