@@ -353,7 +353,7 @@ pub struct Receipted<'a> {
     pub sent: &'a v1::Signal,
     /// Its receipt.
     pub receipt: &'a v1::Receipt,
-    /// The encoded decision, if [`crate::shard::receipt::with_signal`] returns exactly `sent` and `receipt` for it.
+    /// The encoded decision, if [`crate::shard::receipt::with_signal`] returns `sent` (without `exact_time`) and `receipt` for it.
     pub record: Option<&'a [u8]>,
 }
 

@@ -9,10 +9,12 @@ use tonic::Status;
 use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic_types::{ErrorDetails, StatusExt};
 
-/// Each call allocates two buffers, which grow as needed. Most messages fit in an eighth of tonic's 8 KiB; a stream yields after
-/// 32 KiB, as by default.
+/// Most messages fit in an eighth of tonic's default buffer.
+const USUAL_BYTES: usize = 1 << 10;
+
+/// Each call allocates two buffers, which grow as needed. A stream yields after 32 KiB, as by default.
 fn buffers() -> BufferSettings {
-    BufferSettings::new(1 << 10, 32 << 10)
+    BufferSettings::new(USUAL_BYTES, 32 << 10)
 }
 
 /// The codec of all our services.
@@ -57,7 +59,10 @@ impl<T: Message> Encoder for MessageEncoder<T> {
     type Error = Status;
 
     fn encode(&mut self, message: T, buf: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        buf.put_slice(&message.encode_to_vec());
+        // Growing the vector costs less than the extra pass in which `encode_to_vec` measures the message.
+        let mut encoded = Vec::with_capacity(USUAL_BYTES);
+        message.encode_raw(&mut encoded);
+        buf.put_slice(&encoded);
         Ok(())
     }
 

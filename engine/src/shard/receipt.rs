@@ -50,12 +50,18 @@ pub fn with_signal(record: &Bytes, position: v1::Position) -> Option<(v1::Signal
     }
 }
 
-/// Whether a decision records an input's signal exactly as it was sent.
+/// Whether a decision records an input's signal as it was sent, apart from `exact_time`, which is never stored.
 pub(super) fn records_unchanged(decision: &Decision, input: &Input) -> bool {
-    matches!(
-        (&decision.cause, input),
-        (stored::cause::Cause::Signal(recorded), Input::Signal { sent, .. }) if *recorded == **sent
-    )
+    let (stored::cause::Cause::Signal(recorded), Input::Signal { sent, .. }) =
+        (&decision.cause, input)
+    else {
+        return false;
+    };
+    let exact = || v1::Signal {
+        exact_time: true,
+        ..recorded.clone()
+    };
+    *recorded == **sent || (sent.exact_time && exact() == **sent)
 }
 
 fn is_signal(decision: &Decision) -> bool {
@@ -66,7 +72,7 @@ fn part(decision: &Decision, part: &super::decision::DecisionPart) -> v1::Receip
     let execution = if part.run == 0 {
         String::new()
     } else {
-        decision.execution_id(part).to_string()
+        decision.execution_id(part).text().as_str().to_owned()
     };
     v1::ReceiptPart {
         execution,

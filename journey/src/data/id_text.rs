@@ -40,8 +40,10 @@ impl IdText {
     }
 
     fn digits<const BASE: u64>(&mut self, mut number: u64, count: usize) -> &mut IdText {
-        for digit in self.bytes[self.len..][..count].iter_mut().rev() {
-            *digit = b"0123456789abcdef"[(number % BASE) as usize];
+        let mut place = self.len + count;
+        while place > self.len {
+            place -= 1;
+            self.bytes[place] = b"0123456789abcdef"[(number % BASE) as usize];
             number /= BASE;
         }
         self.len += count;

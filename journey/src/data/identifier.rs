@@ -114,6 +114,15 @@ pub struct ExecutionId {
 }
 
 impl ExecutionId {
+    /// Its text, without the cost of a formatter.
+    pub fn text(&self) -> IdText {
+        let mut text = IdText::default();
+        text.hex(self.customer, 16).separator(b'-');
+        text.hex(self.slot, 16).separator(b'-');
+        text.decimal(self.run.into());
+        text
+    }
+
     /// The id of one run of one customer.
     pub fn new(
         workspace: &str,
@@ -152,10 +161,7 @@ impl Origin {
 
 impl fmt::Display for ExecutionId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut text = IdText::default();
-        text.hex(self.customer, 16).separator(b'-');
-        text.hex(self.slot, 16).separator(b'-');
-        f.write_str(text.decimal(self.run.into()).as_str())
+        f.write_str(self.text().as_str())
     }
 }
 

@@ -39,6 +39,8 @@ struct CommonResults {
     moved: Series,
     recorded: Series,
     started: Series,
+    unmatched: Series,
+    ended: Series,
     no_match: Series,
 }
 
@@ -112,36 +114,26 @@ impl Metrics {
 
     fn receipt(&self, receipt: &v1::Receipt) {
         use v1::fate::Fate;
-        let count = |fate: &str| {
-            let look_up = || self.receipts.with_label_values(&[fate]);
-            let series = match fate {
-                "moved" => &self.common.moved,
-                "recorded" => &self.common.recorded,
-                "started" => &self.common.started,
-                "no_match" => &self.common.no_match,
-                _ => return look_up().inc(),
-            };
-            series.get_or_init(look_up).inc();
-        };
+        let look_up = |fate: &str| self.receipts.with_label_values(&[fate]);
+        let count = |series: &Series, fate: &str| series.get_or_init(|| look_up(fate)).inc();
         if receipt.duplicate {
-            return count("duplicate");
+            return look_up("duplicate").inc();
         }
         if receipt.no_match {
-            return count("no_match");
+            return count(&self.common.no_match, "no_match");
         }
         for part in &receipt.parts {
-            let fate = part.fate.as_ref().and_then(|f| f.fate.as_ref());
-            count(match fate {
-                Some(Fate::Moved(_)) => "moved",
-                Some(Fate::Recorded(_)) => "recorded",
-                Some(Fate::Started(_)) => "started",
-                Some(Fate::Exited(_)) => "exited",
-                Some(Fate::Unmatched(_)) => "unmatched",
-                Some(Fate::Ended(_)) => "ended",
-                Some(Fate::Refused(_)) => "refused",
-                Some(Fate::Held(_)) => "held",
-                None => "unknown",
-            });
+            match part.fate.as_ref().and_then(|f| f.fate.as_ref()) {
+                Some(Fate::Moved(_)) => count(&self.common.moved, "moved"),
+                Some(Fate::Recorded(_)) => count(&self.common.recorded, "recorded"),
+                Some(Fate::Started(_)) => count(&self.common.started, "started"),
+                Some(Fate::Unmatched(_)) => count(&self.common.unmatched, "unmatched"),
+                Some(Fate::Ended(_)) => count(&self.common.ended, "ended"),
+                Some(Fate::Exited(_)) => look_up("exited").inc(),
+                Some(Fate::Refused(_)) => look_up("refused").inc(),
+                Some(Fate::Held(_)) => look_up("held").inc(),
+                None => look_up("unknown").inc(),
+            }
         }
     }
 

@@ -28,7 +28,11 @@ struct Item {
 #[derive(Clone)]
 enum Content {
     /// A copy of the signal's decision. The signal and receipt are derived from it only if someone reads the feed.
-    Record(Vec<u8>, v1::Position),
+    Record {
+        record: Vec<u8>,
+        position: v1::Position,
+        exact_time: bool,
+    },
     /// A signal without a suitable record, such as a duplicate or a large signal.
     Encoded {
         signal: Vec<u8>,
@@ -45,7 +49,11 @@ impl Content {
         if let (Some(record), Some(position)) = (receipted.record, receipt.position)
             && record.len() <= limits::FEED_DATA_BYTES
         {
-            return Content::Record(record.to_vec(), position);
+            return Content::Record {
+                record: record.to_vec(),
+                position,
+                exact_time: sent.exact_time,
+            };
         }
         let shortened = sent.data.len() + sent.attributes.len() > limits::FEED_DATA_BYTES;
         let signal = if shortened {
@@ -67,9 +75,20 @@ impl Content {
 impl Item {
     fn decode(self) -> Option<v1::RecentSignal> {
         let (signal, receipt, shortened) = match self.content {
-            Content::Record(record, position) => {
+            Content::Record {
+                record,
+                position,
+                exact_time,
+            } => {
                 let (signal, receipt) = with_signal(&record.into(), position)?;
-                (signal, receipt, false)
+                (
+                    v1::Signal {
+                        exact_time,
+                        ..signal
+                    },
+                    receipt,
+                    false,
+                )
             }
             Content::Encoded {
                 signal,
