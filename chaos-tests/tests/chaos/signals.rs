@@ -19,3 +19,4 @@ mod oversized;
 mod preset_sequences;
 mod segment;
 mod types;
+mod unmatched;

@@ -528,15 +528,16 @@ impl Catalog for WorkspaceView {
     }
 
     fn entering(&self, journey: &str, customer: &Identifier) -> Option<(u32, Arc<Compiled>)> {
-        let (live, compiled) = self.live(journey)?;
-        match self.journeys.get(journey)?.rollout {
+        let view = self.journeys.get(journey)?;
+        let (live, compiled) = (view.live, view.live()?.compiled.as_ref().ok()?);
+        match view.rollout {
             Some(v1::Rollout {
                 share,
                 previous_version,
             }) if !is_in_share(&compiled.workspace, journey, live, customer, share) => {
                 Some((previous_version, self.version(journey, previous_version)?))
             }
-            _ => Some((live, compiled)),
+            _ => Some((live, compiled.clone())),
         }
     }
 

@@ -11,4 +11,5 @@ pub mod retention;
 pub mod send_log;
 pub mod state;
 pub mod traces;
+mod unmatched;
 pub(super) mod verify_history;

@@ -11,7 +11,6 @@ use crate::limits;
 use crate::notice;
 use crate::signal::{IMPORTED, Identifier, Signal};
 use crate::time::Time;
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 mod catalog;
@@ -20,6 +19,7 @@ mod enrol;
 mod entry;
 mod instance;
 pub(crate) mod late;
+mod runs;
 mod sender;
 
 pub use catalog::{Catalog, JourneyState, TypeIndex};
@@ -46,7 +46,7 @@ pub struct Plan {
     /// Executions that it does not concern, but that may need the customer values that it changes: each decides on
     /// [`crate::decide::Input::Customer`], and has a part in the decision if, and only if, that gives events.
     pub touched: Vec<Touched>,
-    /// Whether one of the journeys is held or paused, or has its timers held.
+    /// Whether a journey that it may reach or enter is held or paused, or has its timers held.
     pub meets_hold: bool,
     /// What it changes in the customer record.
     pub change: CustomerChange,
@@ -176,21 +176,7 @@ pub fn plan_capped(
             change.audiences = Some(customer.audiences.clone());
         }
     }
-    let mut journeys: Vec<String> = Vec::new();
-    let mut known = BTreeSet::new();
-    for run in &customer.runs {
-        // Otherwise every receipt would list all the broadcasts that the customer has had.
-        let is_sent = !run.is_active() && crate::broadcast::of_journey(&run.journey).is_some();
-        if !is_sent && known.insert(run.journey.as_str()) {
-            journeys.push(run.journey.clone());
-        }
-    }
-    journeys.extend(
-        catalog
-            .listening(&signal.kind)
-            .into_iter()
-            .filter(|j| !known.contains(j.as_str())),
-    );
+    let listening = catalog.listening(&signal.kind);
     let mut planning = Planning {
         catalog,
         signal,
@@ -202,8 +188,8 @@ pub fn plan_capped(
         parts: Vec::new(),
         touched: Vec::new(),
     };
-    for journey in &journeys {
-        planning.journey(&customer, journey);
+    for (journey, runs) in &runs::by_journey(&customer.runs, &listening) {
+        planning.journey(&customer, journey, runs);
     }
     if changes
         && !signal.history
@@ -241,7 +227,8 @@ pub(crate) fn plan_journey(
         parts: Vec::new(),
         touched: Vec::new(),
     };
-    planning.journey(customer, journey);
+    let runs = Vec::from_iter(customer.runs.iter().filter(|r| r.journey == journey));
+    planning.journey(customer, journey, &runs);
     planning.parts
 }
 
@@ -259,31 +246,31 @@ struct Planning<'a> {
 }
 
 impl Planning<'_> {
-    fn journey(&mut self, customer: &Customer, journey: &str) {
-        let runs: Vec<&Run> = customer
-            .runs
-            .iter()
-            .filter(|r| r.journey == journey)
-            .collect();
+    fn journey(&mut self, customer: &Customer, journey: &str, runs: &[&Run]) {
         let live = self.catalog.entering(journey, &customer.key);
-        let state = self.catalog.state(journey);
-        self.meets_hold |= state == JourneyState::Held || self.catalog.holds_timers(journey);
+        let starts = live
+            .as_ref()
+            .is_some_and(|(_, live)| live.starts_on(&self.signal.kind));
         let mut concerned = false;
-        for run in runs.iter().filter(|r| r.is_active()) {
-            concerned |= self.existing(customer, run, state);
+        if starts || runs.iter().any(|r| r.is_active()) {
+            let state = self.catalog.state(journey);
+            self.meets_hold |= state == JourneyState::Held || self.catalog.holds_timers(journey);
+            for run in runs.iter().filter(|r| r.is_active()) {
+                concerned |= self.existing(customer, run, state);
+            }
         }
         let Some((version, compiled)) = live else {
             if !concerned {
-                self.ended(&runs, &Instance::Unknown);
+                self.ended(runs, &Instance::Unknown);
             }
             return;
         };
         let instance = instance_of(&compiled, customer, self.signal, self.at);
         let enters = !concerned || compiled.reentry == Reentry::Concurrent;
-        if enters && compiled.starts_on(&self.signal.kind) {
+        if enters && starts {
             match admission(&compiled, customer, self.signal, self.at, self.is_full) {
                 Ok(Admission::By(rule)) => {
-                    self.enter(&compiled, version, rule, customer, &runs, instance);
+                    self.enter(&compiled, version, rule, customer, runs, instance);
                     return;
                 }
                 Ok(Admission::Closed(reason)) => {
@@ -302,7 +289,7 @@ impl Planning<'_> {
             }
         }
         if !concerned {
-            self.ended(&runs, &instance);
+            self.ended(runs, &instance);
         }
     }
 

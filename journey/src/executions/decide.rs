@@ -21,6 +21,7 @@ mod render;
 mod repair_time;
 mod set_aside;
 mod signal;
+mod skip;
 mod split;
 mod task;
 mod timer;
@@ -48,6 +49,7 @@ pub(crate) use moves::stalled_place;
 pub use release::after_backlog;
 pub use repair_time::repair_time;
 pub use set_aside::{PANICKED, set_aside};
+pub use skip::skip;
 use std::fmt;
 
 /// What comes in.

@@ -1,7 +1,7 @@
 //! Determines whether a transition is waiting only for its condition, because it has no trigger or its trigger has
 //! fired during this visit. A trigger stays satisfied even if the condition was false when it fired.
 
-use crate::compiled::{Transition, Trigger};
+use crate::compiled::{Stage, Transition, Trigger};
 use crate::execution::Execution;
 use crate::expr::{Base, Miss, Scope};
 use crate::migration::pins;
@@ -11,7 +11,21 @@ use crate::wait::Wait;
 /// The step that marks an absence whose time has passed, where the time comes from what is known. Step 0: its signal came.
 pub(crate) const STAYED_AWAY: u32 = 1;
 
-/// Whether only the condition is waited for.
+/// Whether one of a stage's triggers has fired, and its transition is waiting only for `when`.
+pub(crate) fn awaits_condition(
+    stage: &Stage,
+    state: &Execution,
+    base: &Base,
+    scope: &Scope<'_>,
+) -> bool {
+    stage.transitions.iter().any(|way| {
+        way.when.is_some()
+            && !matches!(way.trigger, Trigger::Condition)
+            && satisfied(way, state, base, scope)
+    })
+}
+
+/// Whether a transition is waiting only for its condition.
 pub(crate) fn satisfied(
     transition: &Transition,
     state: &Execution,

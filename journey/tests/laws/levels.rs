@@ -7,7 +7,7 @@ use crate::scenario::{Operation, Row, Scenario};
 use crate::world::World;
 use sojourn_journey::event::EventKind;
 
-fn with_everything(random: &mut Random) -> Scenario {
+pub fn with_everything(random: &mut Random) -> Scenario {
     let mut scenario = Scenario::random(random, EVERYTHING, &["a", "b"]);
     let renamed = Disguise {
         renamed: true,

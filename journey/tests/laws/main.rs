@@ -13,6 +13,7 @@ mod names;
 mod print;
 mod random;
 mod scenario;
+mod skipping;
 mod world;
 
 use random::Random;

@@ -1,4 +1,4 @@
-//! Gets one execution's part of a decision by finding or starting its actor.
+//! Gets one execution's part of a decision by finding or starting its actor, unless the execution has no use for the input.
 
 use super::{AwakeCustomer, StartExecution, migration, quota};
 use crate::actors::execution::{Decide, Decided, Recovery};
@@ -8,11 +8,13 @@ use crate::request::{ExecutionKey, Input, Reply};
 use crate::shard::decision::DecisionPart;
 use ractor::ActorStatus;
 use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{Gate, Moment, PANICKED};
+use sojourn_journey::decide::{Gate, Moment, PANICKED, skip};
 use sojourn_journey::event::{Event, EventKind};
+use sojourn_journey::evolve::evolve;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::plan::{Catalog, JourneyState};
 use sojourn_journey::receipt::Fate;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
@@ -90,8 +92,24 @@ impl AwakeCustomer {
             level: self.context.level(),
             ..context.moment
         };
-        let customer = context.customer.clone();
         let awake = self.executions.iter().position(|(other, _)| *other == key);
+        if let (Input::Signal { signal, .. }, Some(state), None, false) =
+            (&**context.input, &pending, &start, context.touched)
+            // After a panic the actor decides, because its supervisor can recover.
+            && let Ok(Some(event)) = catch_unwind(AssertUnwindSafe(|| {
+                skip(&compiled, state, context.customer, signal, moment)
+            }))
+        {
+            if let Some(place) = awake {
+                // The actor's state would lack this event.
+                let (_, actor) = self.executions.swap_remove(place);
+                self.session.executions.release(actor);
+            }
+            let mut after = Execution::clone(state);
+            evolve(&mut after, &event);
+            return Ok((DecisionPart::new(key, vec![event]), Some(Arc::new(after))));
+        }
+        let customer = context.customer.clone();
         let place = match awake {
             Some(place) => place,
             None => {

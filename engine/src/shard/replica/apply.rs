@@ -3,14 +3,14 @@
 //! Apply never fails. A decision that was made on a different state is ignored and counted, and an execution whose
 //! events cannot be applied is quarantined, identically on every replica.
 
+use super::unmatched::{self, Unmatched};
 use crate::bugs;
 use crate::convert::Unreadable;
-use crate::convert::linking::origin_to;
 use crate::convert::state::{execution_from, execution_to};
 use crate::convert::value::identifier_to;
 use crate::erasure::tombstone;
+use crate::history::Record;
 use crate::history::stream_index::workspace_hash;
-use crate::history::{Note, Record};
 use crate::linking;
 use crate::shard::census::findings;
 use crate::shard::customer::{CustomerState, Quarantine, Recent, Slot, idle_since, unpack};
@@ -172,11 +172,6 @@ pub fn apply(
         if decision.is_expiry() {
             state.waiting.expired(decision.hash, index);
         }
-        let note = |message: Vec<u8>| Note {
-            index,
-            sub,
-            bytes: message.into(),
-        };
         for execution in notes.ended {
             let slot = slot_hash(&execution.journey, execution.instance.as_deref());
             let ended = ended(decision, index, &execution);
@@ -185,10 +180,7 @@ pub fn apply(
                 ended.encode_to_vec().into(),
             );
         }
-        for (signal, execution) in notes.unmatched {
-            let unmatched = unmatched(decision, (index, sub), signal, &execution);
-            state.waiting.unmatched(note(unmatched.encode_to_vec()));
-        }
+        unmatched::note(&mut state.waiting, decision, (index, sub), &notes.unmatched);
     }
     if decision.expires_by_age() {
         crate::expiry::apply(state, index, decision, place)?;
@@ -201,47 +193,30 @@ pub fn apply(
 
 /// What history and the hourly counts keep of a decision beside its record.
 #[derive(Default)]
-struct Notes {
+struct Notes<'a> {
     /// Entries, exits and messages.
     occurrences: Vec<Occurrence>,
     /// Executions that ended and leave memory.
     ended: Vec<Arc<Execution>>,
-    /// Signals that moved nothing, with the execution.
-    unmatched: Vec<(Unmoved, Arc<Execution>)>,
+    unmatched: Vec<Unmatched<'a>>,
 }
 
-impl Notes {
-    /// What an execution's part leaves: `waited`, the signal that a release took.
-    fn take(
-        &mut self,
-        decision: &Decision,
-        part: &DecisionPart,
-        after: &Arc<Execution>,
-        waited: Option<&Signal>,
-    ) {
+impl<'a> Notes<'a> {
+    /// Adds one execution's part. `waited` is the signal that a release took.
+    fn take(&mut self, part: &'a DecisionPart, after: &Arc<Execution>, waited: Option<&Signal>) {
         for event in &part.events {
             if let EventKind::Unmatched { kind } = &event.what {
-                let (id, source) = match (&decision.cause, waited) {
-                    (Cause::Signal(s), _) => (s.id.clone(), s.source.clone()),
-                    (_, Some(s)) => (s.id.clone(), s.source.clone()),
-                    (_, None) => Default::default(),
-                };
-                let kind = kind.clone();
-                self.unmatched
-                    .push((Unmoved { kind, id, source }, after.clone()));
+                self.unmatched.push(Unmatched {
+                    kind,
+                    execution: after.clone(),
+                    waited: waited.map(|signal| (signal.id.clone(), signal.source.clone())),
+                });
             }
         }
         if !after.is_unsettled() {
             self.ended.push(after.clone());
         }
     }
-}
-
-/// A signal that moved nothing.
-struct Unmoved {
-    kind: String,
-    id: String,
-    source: String,
 }
 
 fn ended(decision: &Decision, index: u64, execution: &Execution) -> stored::EndedExecution {
@@ -253,36 +228,11 @@ fn ended(decision: &Decision, index: u64, execution: &Execution) -> stored::Ende
     }
 }
 
-fn unmatched(
-    decision: &Decision,
-    (index, sub): (u64, u32),
-    signal: Unmoved,
-    execution: &Execution,
-) -> stored::UnmatchedSignal {
-    stored::UnmatchedSignal {
-        index,
-        sub,
-        workspace: decision.workspace.clone(),
-        customer: Some(identifier_to(&decision.customer)),
-        r#type: signal.kind,
-        signal_id: signal.id,
-        source: signal.source,
-        journey: execution.journey.clone(),
-        instance: execution.instance.clone(),
-        run: execution.run,
-        origin: origin_to(execution.origin.as_deref()),
-        version: execution.version,
-        stage: execution.visit.stage.clone(),
-        at: decision.at.0,
-        occurred: decision.occurred.0,
-    }
-}
-
-fn change_customer(
+fn change_customer<'a>(
     counters: &mut Tally,
-    notes: &mut Notes,
+    notes: &mut Notes<'a>,
     to: &mut CustomerState,
-    decision: &Decision,
+    decision: &'a Decision,
     index: u64,
 ) {
     // a quarantined execution stays as it is, whatever its events say
@@ -292,6 +242,7 @@ fn change_customer(
     let evolved = outcome.is_some().then(|| evolved(to, decision, index));
     match outcome {
         Some(outcome) => to.customer = outcome.customer.clone(),
+        None if decision.change.is_empty() => {}
         None => Arc::make_mut(&mut to.customer).apply(&decision.change),
     }
     let counted = decision.counted.as_ref();
@@ -332,13 +283,13 @@ fn change_customer(
             Some(after) => Ok(Some(after.clone())),
             None => {
                 let before = before.cloned().or_else(|| left(decision));
-                let record = Arc::make_mut(&mut to.customer);
+                let record = &mut to.customer;
                 catch_unwind(AssertUnwindSafe(|| evolve_part(record, before, part)))
             }
         };
         match after {
             Ok(Some(after)) => {
-                notes.take(decision, part, &after, waited.as_ref());
+                notes.take(part, &after, waited.as_ref());
                 match (place, after.is_unsettled()) {
                     (Some(i), true) => to.executions[i] = after,
                     (Some(i), false) => {
@@ -399,25 +350,20 @@ fn evolved(before: &CustomerState, decision: &Decision, index: u64) -> CustomerS
 }
 
 fn evolve_part(
-    record: &mut Customer,
+    record: &mut Arc<Customer>,
     before: Option<Arc<Execution>>,
     part: &DecisionPart,
 ) -> Option<Arc<Execution>> {
     let mut events = part.events.iter();
     let mut execution = match before {
         Some(execution) => execution,
-        None => {
-            let first = events.next()?;
-            let begun = Execution::begin(first)?;
-            record.note(&part.journey, part.instance.as_deref(), part.run, first);
-            Arc::new(begun)
-        }
+        None => Arc::new(Execution::begin(events.next()?)?),
     };
     let now = Arc::make_mut(&mut execution);
     for event in events {
         evolve(now, event);
-        record.note(&part.journey, part.instance.as_deref(), part.run, event);
     }
+    part.update_runs(record);
     Some(execution)
 }
 

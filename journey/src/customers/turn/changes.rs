@@ -178,7 +178,8 @@ impl DecisionPart {
         }
     }
 
-    pub(super) fn update_runs(&self, customer: &mut Arc<Customer>) {
+    /// Brings the record's runs up to date with the events. A shared record is copied only if it changes.
+    pub fn update_runs(&self, customer: &mut Arc<Customer>) {
         for event in self.events.iter().filter(|event| Customer::heeds(event)) {
             Arc::make_mut(customer).note(&self.journey, self.instance.as_deref(), self.run, event);
         }

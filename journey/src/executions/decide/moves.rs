@@ -10,7 +10,7 @@ use crate::limits;
 use crate::migration::pins;
 use crate::place::{Item, Part, Place};
 use crate::reason::uncomputable;
-use crate::satisfied::satisfied;
+use crate::satisfied::{awaits_condition, satisfied};
 use crate::signal::Signal;
 use crate::split::CONVERTED;
 use crate::time::Time;
@@ -496,16 +496,11 @@ impl Deciding<'_> {
 }
 
 impl<'a> Deciding<'a> {
-    /// Whether a transition with a trigger waits for its condition alone. It is taken as soon as that comes to hold; but
-    /// executions are stored in which it came to hold when an earlier version did not look.
+    /// Whether the conditions must be tried although nothing has changed. Earlier releases may have missed one that came true.
     pub(super) fn is_left_behind(&self) -> bool {
-        let ways = self.stage().map_or(&[][..], |stage| &stage.transitions);
-        let scope = self.scope(None);
-        ways.iter().any(|way| {
-            way.when.is_some()
-                && !matches!(way.trigger, Trigger::Condition)
-                && satisfied(way, &self.state, &self.compiled.base, &scope)
-        })
+        let (base, scope) = (&self.compiled.base, self.scope(None));
+        self.stage()
+            .is_some_and(|stage| awaits_condition(stage, &self.state, base, &scope))
     }
 
     /// The first transition of the current stage that needs no signal and holds: those of a condition alone, and those

@@ -477,7 +477,7 @@ impl Deciding<'_> {
 
 /// Whether a signal may change what the journey knows about its customer: it has attributes or further identifiers, or
 /// the journey asks whether it has happened.
-fn tells_of_customer(compiled: &Compiled, signal: &Signal) -> bool {
+pub(super) fn tells_of_customer(compiled: &Compiled, signal: &Signal) -> bool {
     !signal.attributes.is_empty()
         || signal.identifiers.len() > 1
         || compiled.happened.contains(&signal.kind)

@@ -1,0 +1,38 @@
+//! Groups a customer's runs by journey.
+
+use crate::broadcast::of_journey;
+use crate::customer::Run;
+use xxhash_rust::xxh3::xxh3_64;
+
+const HASHES: usize = 1_024;
+
+/// The journeys to plan, with their runs: the customer's own in the record's order, and then the other `listening` ones.
+pub(super) fn by_journey<'a>(
+    runs: &'a [Run],
+    listening: &'a [String],
+) -> Vec<(&'a str, Vec<&'a Run>)> {
+    let mut groups: Vec<(&str, Vec<&Run>)> = Vec::with_capacity(runs.len() + listening.len());
+    // Most journeys have one run, so most searches can be ruled out by the name's hash.
+    let mut seen = [false; HASHES];
+    let mut add = |journey: &'a str, run: Option<&'a Run>| {
+        let hash = xxh3_64(journey.as_bytes()) as usize % HASHES;
+        if std::mem::replace(&mut seen[hash], true)
+            && let Some((_, known)) = groups.iter_mut().find(|group| group.0 == journey)
+        {
+            known.extend(run);
+        } else {
+            groups.push((journey, run.map_or_else(Vec::new, |run| vec![run])));
+        }
+    };
+    for run in runs {
+        // Otherwise every receipt would list all the broadcasts that the customer has had.
+        if run.is_active() || of_journey(&run.journey).is_none() || listening.contains(&run.journey)
+        {
+            add(&run.journey, Some(run));
+        }
+    }
+    for journey in listening {
+        add(journey, None);
+    }
+    groups
+}

@@ -1,0 +1,78 @@
+//! Recognises the signals that an execution has no use for, so that they need not be decided.
+
+use super::facts::fit;
+use super::signal::tells_of_customer;
+use super::{Gate, Moment};
+use crate::compiled::{Compiled, Variable};
+use crate::customer::Customer;
+use crate::early::facts_of;
+use crate::event::{Event, EventKind};
+use crate::execution::{Execution, Status};
+use crate::expr::{Miss, Scope};
+use crate::satisfied::awaits_condition;
+use crate::signal::Signal;
+
+/// The `Unmatched` event for a signal, if that is certain to be all that [`decide`](super::decide) would return.
+///
+/// A new rule that reacts to signals without naming their type needs a test here. `tests/laws/skipping.rs` compares the two.
+pub fn skip(
+    compiled: &Compiled,
+    state: &Execution,
+    customer: &Customer,
+    signal: &Signal,
+    moment: Moment,
+) -> Option<Event> {
+    if compiled.listens.contains(&signal.kind) || !is_at_rest(state, customer, moment) {
+        return None;
+    }
+    let scope = |signal| Scope {
+        signal,
+        customer,
+        execution: Some(state),
+        now: moment.at,
+    };
+    let may_set = |variable: &Variable| {
+        let Some(from) = &variable.from else {
+            return false;
+        };
+        match from.eval(&compiled.base, &scope(Some(signal))) {
+            Err(Miss::Unknown(_)) => false,
+            // A value from a signal has its time noted even if it is the same.
+            Ok(value) if !from.uses("signal") => {
+                let value = fit(variable.kind, value, &compiled.base, state).ok();
+                let both = state.vars.get(&variable.name).zip(value);
+                both.is_none_or(|(known, value)| !known.same(&value))
+            }
+            _ => true,
+        }
+    };
+    let stage = compiled
+        .stages
+        .get(*compiled.by_name.get(&state.visit.stage)?)?;
+    let facts = &compiled.facts.paths;
+    let has_use = (compiled.wakes_on_customer && tells_of_customer(compiled, signal))
+        || (!facts.is_empty() && facts_of(signal, facts.iter()).next().is_some())
+        || compiled.variables.iter().any(may_set)
+        || awaits_condition(stage, state, &compiled.base, &scope(None));
+    (!has_use).then(|| Event {
+        number: state.next,
+        at: moment.at,
+        occurred: moment.occurred.min(moment.at),
+        what: EventKind::Unmatched {
+            kind: signal.kind.clone(),
+        },
+    })
+}
+
+/// Whether the execution is running live, and has nothing pending that any input would settle.
+fn is_at_rest(state: &Execution, customer: &Customer, moment: Moment) -> bool {
+    moment.gate == Gate::Open
+        && !moment.history
+        && !moment.waited
+        && state.status == Status::Active
+        && state.incident.is_none()
+        && state.failed.is_empty()
+        && !state.has_waiting()
+        && !state.awaits_wake()
+        && customer.audiences.record().departures.is_empty()
+}

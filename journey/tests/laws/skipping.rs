@@ -1,0 +1,124 @@
+//! Skipping an execution that has no use for a signal changes nothing.
+
+use crate::check;
+use crate::journeys::KINDS;
+use crate::levels::with_everything;
+use crate::world::{WORKSPACE, World, compile, time};
+use sojourn_journey::decide::{Gate, Input, Moment, decide, skip};
+use sojourn_journey::signal::{Identifier, Signal};
+use sojourn_journey::simulate::Simulation;
+use sojourn_journey::value::Value;
+
+fn signal(kind: &str, data: &str, attributes: &str) -> Signal {
+    let map = |json: &str| match Value::from_json(json.as_bytes()) {
+        Ok(Value::Map(map)) => map,
+        _ => panic!("not an object: {json}"),
+    };
+    Signal {
+        id: "1".to_owned(),
+        source: "x".to_owned(),
+        kind: kind.to_owned(),
+        time: Some(time(0)),
+        identifiers: vec![Identifier::new("id", "a").expect("an identifier")],
+        data: map(data),
+        attributes: map(attributes),
+        history: false,
+        trace: None,
+    }
+}
+
+/// Whether any execution would skip the signal. Fails if deciding it would give other events.
+fn is_skipped(simulation: &Simulation<'_>, signal: &Signal, now: Moment) -> Result<bool, String> {
+    let mut is_skipped = false;
+    for state in simulation.executions() {
+        let compiled = simulation
+            .version(&state.journey, state.version)
+            .expect("its version");
+        let Some(mut customer) = simulation.customer(&state.customer).cloned() else {
+            continue;
+        };
+        customer.apply(&customer.change(signal, now.at));
+        for moment in [
+            now,
+            Moment::of(signal, now.at),
+            Moment {
+                gate: Gate::Held,
+                ..now
+            },
+            Moment {
+                gate: Gate::Dropped,
+                ..now
+            },
+            Moment {
+                waited: true,
+                ..now
+            },
+            Moment::replay(time(0), now.at),
+        ] {
+            let Some(event) = skip(&compiled, state, &customer, signal, moment) else {
+                continue;
+            };
+            let decided = decide(&compiled, state, &customer, Input::Signal(signal), moment);
+            if decided != Ok(vec![event]) {
+                return Err(format!(
+                    "{signal:?} is skipped at {moment:?}, but causes {decided:?}"
+                ));
+            }
+            is_skipped = true;
+        }
+    }
+    Ok(is_skipped)
+}
+
+#[test]
+fn skipping_gives_the_same_events_as_deciding() {
+    let mut signals = Vec::from(KINDS.map(|kind| signal(kind, "{}", "{}")));
+    signals.extend([
+        signal("web.viewed", r#"{"n": 1}"#, "{}"),
+        signal("x.o.other", r#"{"n": 1}"#, "{}"),
+        signal("web.viewed", r#"{"v": 1}"#, "{}"),
+        Signal {
+            time: None,
+            ..signal("web.viewed", "{}", r#"{"plan": "pro"}"#)
+        },
+    ]);
+    check(with_everything, |scenario| {
+        let (mut world, mut applies) = (World::new(scenario), false);
+        for step in &scenario.steps {
+            world.step(step);
+            for signal in &signals {
+                applies |= is_skipped(&world.simulation, signal, Moment::now(time(step.at + 1)))?;
+            }
+        }
+        Ok(applies)
+    });
+}
+
+#[test]
+fn a_page_view_is_skipped_unless_it_sets_a_variable() {
+    for (variable, expected) in [
+        ("from: signal.data.total", true),
+        ("from: customer.plan", true),
+        ("from: signal.data.page", false),
+        ("from: signal.type", false),
+        ("from: now", false),
+        ("from: 1 / signal.data.zero", false),
+    ] {
+        let journey = compile(&format!(
+            "journey: j\nentry: [{{ on: shop.order }}]\nvariables: {{ v: {{ {variable} }} }}\n\
+             stages: [{{ stage: open, transitions: [{{ to: done, on: shop.paid }}] }}, {{ stage: done, end: done }}]"
+        ));
+        let mut simulation = Simulation::new([journey], WORKSPACE);
+        simulation.signal(&signal(
+            "shop.order",
+            r#"{"total": 5, "page": "/"}"#,
+            r#"{"plan": "pro"}"#,
+        ));
+        let view = signal("web.viewed", r#"{"page": "/", "zero": 0}"#, "{}");
+        assert_eq!(
+            is_skipped(&simulation, &view, Moment::now(time(60))),
+            Ok(expected),
+            "{variable}"
+        );
+    }
+}
