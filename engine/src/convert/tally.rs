@@ -156,6 +156,8 @@ fn message_to((place, counts): (&String, &MessageTally)) -> stored::MessageCount
         skipped_no_relay: counts.skipped_no_relay,
         skipped_late: counts.skipped_late,
         opted_out: counts.opted_out,
+        bounced: counts.bounced,
+        complained: counts.complained,
     }
 }
 
@@ -170,6 +172,8 @@ fn message_from(stored: stored::MessageCounter) -> (String, MessageTally) {
         skipped_no_relay: stored.skipped_no_relay,
         skipped_late: stored.skipped_late,
         opted_out: stored.opted_out,
+        bounced: stored.bounced,
+        complained: stored.complained,
     };
     (stored.place, counts)
 }
@@ -183,6 +187,8 @@ pub fn engagement_to(engagement: &Engagement) -> stored::Engagement {
         opened: engagement.opened,
         clicked: engagement.clicked,
         opted_out: engagement.opted_out,
+        bounced: engagement.bounced,
+        complained: engagement.complained,
     }
 }
 
@@ -195,5 +201,7 @@ pub fn engagement_from(stored: stored::Engagement) -> Engagement {
         opened: stored.opened,
         clicked: stored.clicked,
         opted_out: stored.opted_out,
+        bounced: stored.bounced,
+        complained: stored.complained,
     }
 }

@@ -1,5 +1,5 @@
 //! Derives the events of messages from one record's decisions. It follows the rules of `Tally::count_messages`, so the records
-//! agree with the journeys' message counts, except that those count a manual skip after an attempt as a failure.
+//! agree with the journeys' message counts.
 
 use super::delivery::{Delivery, SUBJECT_CHARS, is_on_channel};
 use super::{ON_CHANNEL, OWN_SOURCE, SENT_SIGNAL, classify, is_customer_email};
@@ -24,6 +24,7 @@ use sojourn_journey::execution::Execution;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_journey::reason::Reason;
 use sojourn_journey::signal::FEEDBACK;
+use sojourn_journey::tally::skips_action;
 use sojourn_journey::value::Value;
 use sojourn_proto::stored::{cause::Cause, link_step::Step};
 use sojourn_proto::v1::{self, MessageEvent, message_event::Kind};
@@ -226,9 +227,8 @@ impl<'a> Follower<'a> {
                 outcome: ActionOutcome::Failed { error },
             } => {
                 let (action, message) = self.unsent.get(&(id, *number))?;
-                // Skipping a pending message manually first gives it up, which is not a real failure.
                 let is_skipped = matches!(decision.cause, Cause::Command(_))
-                    && part.events.iter().any(|later| matches!(later.what, EventKind::Skipped { action, .. } if action == *number));
+                    && skips_action(&part.events, *number);
                 let kind = match attempt {
                     0 => Kind::Skipped,
                     _ if is_skipped => Kind::Skipped,

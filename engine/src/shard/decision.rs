@@ -83,6 +83,8 @@ pub struct Counted {
     pub streamed: bool,
     /// Set from feature level 10 if an execution has ended: its exit counts in the hour in which it occurred.
     pub by_event_time: bool,
+    /// Set from feature level 10 for a command: a pending message that it skips does not count as failed.
+    pub manual_skips: bool,
     /// Set from feature level 10, for event streams: the customer's new consent, if the decision changes it.
     pub subscribed: Option<bool>,
 }
@@ -219,6 +221,7 @@ impl Decision {
                 hourly: counted.hourly,
                 streamed: counted.streamed,
                 by_event_time: counted.by_event_time,
+                manual_skips: counted.manual_skips,
                 subscribed: counted.subscribed,
             }),
             outcome: None,

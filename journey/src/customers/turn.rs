@@ -28,7 +28,7 @@ use crate::event::EventKind;
 use crate::execution::Execution;
 use crate::feature::Feature;
 use crate::plan::{Catalog, Enrolment, Obstacle, PlanPart, late, plan_capped};
-use crate::signal::{AWAITS_WAKE, IMPORTED, Signal};
+use crate::signal::{AWAITS_WAKE, FEEDBACK, IMPORTED, Signal};
 use crate::tally::Engagement;
 use crate::waiting::EntryChange;
 use std::sync::Arc;
@@ -137,6 +137,7 @@ fn signal(
     changes.add_conflicts(delivery.conflicts.unwrap_or_default());
     if record.is_some()
         && Feature::MessageCounts.is_available_at(moment.level)
+        && (signal.kind != FEEDBACK || Feature::MessageRecords.is_available_at(moment.level))
         && let Some((engagement, seen)) =
             Engagement::of(catalog, &changes.customer.activity, signal)
     {

@@ -15,7 +15,7 @@ mod splits;
 pub use crate::reason::NO_RELAY;
 pub use durations::Durations;
 pub use entries::EntryTally;
-pub use messages::{Engagement, FROM_CLICK, MessageTally};
+pub use messages::{Engagement, FROM_CLICK, MessageTally, skips_action};
 pub use sketch::{ACCURACY, Sketch};
 pub use splits::{GroupTally, SplitTally};
 

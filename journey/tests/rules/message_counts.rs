@@ -48,7 +48,7 @@ fn each_message_is_counted_once_with_its_latest_result() {
         world.step("1m", step);
         let mut tally: Tally = Tally::default();
         each_event(&world, |before, events| {
-            tally.count_messages("w", before, events, true)
+            tally.count_messages("w", before, events, true, true)
         });
         let mut messages = tally.total("w", "j", 0).messages;
         let counts = messages.remove("stage/one/enter/0").unwrap_or_default();
@@ -70,11 +70,11 @@ fn a_retry_after_a_merge_cancels_the_failure_that_another_shard_counted() {
     let (mut first, mut second): (Tally, Tally) = Default::default();
     each_event(&world, |before, events| {
         if first.total("w", "j", 0).messages.is_empty() {
-            return first.count_messages("w", before, events, true);
+            return first.count_messages("w", before, events, true, true);
         }
         let mut adopted = before.expect("an execution").clone();
         adopted.origin = Some(Box::new(Origin { key: key(), run: 1 }));
-        second.count_messages("w", Some(&adopted), events, true);
+        second.count_messages("w", Some(&adopted), events, true, true);
     });
     let counts = |tally: &Tally| tally.total("w", "j", 0).messages["stage/one/enter/0"];
     let mut total = counts(&first);

@@ -41,6 +41,8 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
         "opened": counts.opened,
         "clicked": counts.clicked,
         "unsubscribed": counts.unsubscribed,
+        "bounced_later": counts.bounced_later,
+        "complained": counts.complained,
         "missing_shards": broadcast.missing_shards,
     })
 }
@@ -98,6 +100,8 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
         row("opened", show::count(counts.opened));
         row("clicked", show::count(counts.clicked));
         row("unsubscribed", show::count(counts.unsubscribed));
+        row("bounced later", show::count(counts.bounced_later));
+        row("complained", show::count(counts.complained));
     }
     output.data(table);
 }

@@ -107,6 +107,8 @@ function Results({ broadcast }: { broadcast: Broadcast }) {
           {figure("Opened", counts.opened, true)}
           {figure("Clicked", counts.clicked, true)}
           {figure("Unsubscribed", counts.unsubscribed, true)}
+          {counts.bouncedLater > 0n && figure("Bounced later", counts.bouncedLater, true)}
+          {counts.complained > 0n && figure("Complained", counts.complained, true)}
           {figure("Waiting", counts.waiting)}
           {figure("Skipped", counts.skipped)}
           {figure("Failed", counts.failed)}

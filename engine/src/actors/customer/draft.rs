@@ -148,6 +148,8 @@ impl AwakeCustomer {
             || (matches!(&draft.cause, Cause::Signal(sent) if sent.r#type == SENT_SIGNAL && is_about_broadcast(sent))
                 && !workspace.reports_on(SENT_SIGNAL)
                 && self.context.has(Feature::MessageRecords));
+        let manual_skips =
+            matches!(draft.cause, Cause::Command(_)) && self.context.has(Feature::MessageRecords);
         let mut decision = Decision {
             id,
             previous,
@@ -173,6 +175,7 @@ impl AwakeCustomer {
                 streamed: false,
                 by_event_time: outcome.executions.iter().any(|e| e.is_ended())
                     && self.context.has(Feature::Corrections),
+                manual_skips,
                 subscribed,
             }),
             outcome: Some(outcome),

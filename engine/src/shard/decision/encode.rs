@@ -117,6 +117,7 @@ fn write_counted(out: &mut Writer, counted: &Counted) {
         sends,
         streamed,
         by_event_time,
+        manual_skips,
         subscribed,
     } = counted;
     if let Some(engagement) = engagement {
@@ -127,6 +128,7 @@ fn write_counted(out: &mut Writer, counted: &Counted) {
         out.message(61, sends);
     }
     out.varint(62, u64::from(*streamed));
+    out.varint(77, u64::from(*manual_skips));
     out.varint(79, u64::from(*by_event_time));
     if let Some(subscribed) = subscribed {
         prost::encoding::bool::encode(80, subscribed, out.buffer());
@@ -204,6 +206,7 @@ mod tests {
                 sends: Some(stored::Sends::default()),
                 streamed: true,
                 by_event_time: true,
+                manual_skips: true,
                 subscribed: Some(false),
             }),
         }

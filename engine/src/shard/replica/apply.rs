@@ -269,7 +269,13 @@ fn change_customer<'a>(
             let before = before.map(|b| &**b);
             counters.count_agreed(&decision.workspace, before, &part.events);
             // Decisions have `hourly` from level 9.
-            counters.count_messages(&decision.workspace, before, &part.events, counted.hourly);
+            counters.count_messages(
+                &decision.workspace,
+                before,
+                &part.events,
+                counted.hourly,
+                counted.manual_skips,
+            );
             let occurrences = Occurrence::among(before, &part.events, counted.by_event_time);
             notes.occurrences.extend(occurrences);
         }

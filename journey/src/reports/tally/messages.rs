@@ -9,7 +9,7 @@ use crate::event::{Action, ActionOutcome, Event, EventKind};
 use crate::execution::Execution;
 use crate::plan::Catalog;
 use crate::reason::Reason;
-use crate::signal::Signal;
+use crate::signal::{FEEDBACK, Signal};
 use crate::value::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -34,6 +34,10 @@ pub struct MessageTally {
     pub skipped_late: u64,
     /// A broadcast's emails whose unsubscribe link was used.
     pub opted_out: u64,
+    /// A broadcast's sent emails that a provider reported as bounced.
+    pub bounced: u64,
+    /// A broadcast's sent emails that a provider reported as spam.
+    pub complained: u64,
 }
 
 impl MessageTally {
@@ -48,6 +52,8 @@ impl MessageTally {
         self.skipped_no_relay += other.skipped_no_relay;
         self.skipped_late += other.skipped_late;
         self.opted_out += other.opted_out;
+        self.bounced += other.bounced;
+        self.complained += other.complained;
     }
 
     /// Messages that were given up and have not been retried since. This needs the counts of all shards.
@@ -55,11 +61,11 @@ impl MessageTally {
         self.failed.saturating_sub(self.retried_after_merge)
     }
 
-    fn settle(&mut self, outcome: &ActionOutcome, attempts: u32) {
+    fn settle(&mut self, outcome: &ActionOutcome, is_manual_skip: bool) {
         match outcome {
             ActionOutcome::Done { .. } => self.sent += 1,
-            // Skipping a message manually before its first attempt is recorded as a failure.
-            ActionOutcome::Failed { .. } if attempts == 0 => self.skipped += 1,
+            // Skipping a message manually is recorded as a failure.
+            ActionOutcome::Failed { .. } if is_manual_skip => self.skipped += 1,
             ActionOutcome::Failed { .. } => self.failed += 1,
             ActionOutcome::Skipped { reason } => {
                 let reason = Reason::of(reason);
@@ -74,7 +80,7 @@ impl MessageTally {
 /// The data field that marks an `email.opened` signal as implied by a click.
 pub const FROM_CLICK: &str = "from_click";
 
-/// The first open or first click of one email, or both.
+/// The first reaction of its kind to one email.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Engagement {
     /// The journey that sent the email.
@@ -89,6 +95,10 @@ pub struct Engagement {
     pub clicked: bool,
     /// Whether this is the first use of the unsubscribe link in a broadcast's email.
     pub opted_out: bool,
+    /// Whether this is a provider's first report that a broadcast's email bounced.
+    pub bounced: bool,
+    /// Whether this is its first report of a complaint about one.
+    pub complained: bool,
 }
 
 impl Engagement {
@@ -101,29 +111,32 @@ impl Engagement {
             && !is_first(known)
     }
 
-    /// The engagement that a tracking link's signal reports, and the change that keeps it from being counted again.
+    /// The engagement that a tracking link or a provider reports, and the change that keeps it from being counted again.
     /// Returns `None` for other signals, and if `known` shows that it has been counted.
     pub fn of(
         catalog: &dyn Catalog,
         known: &Activity,
         signal: &Signal,
     ) -> Option<(Engagement, Activity)> {
-        let is_click = match signal.kind.as_str() {
-            _ if signal.source != "sojourn" || signal.history => return None,
-            "email.opened" | broadcast::OPTED_OUT => false,
-            "email.clicked" => true,
+        let kind = signal.kind.as_str();
+        let (suffix, is_open) = match kind {
+            _ if signal.history => return None,
+            FEEDBACK => ("feedback", false),
+            _ if signal.source != "sojourn" => return None,
+            "email.opened" | "email.clicked" => (kind, true),
+            broadcast::OPTED_OUT => (kind, false),
             _ => return None,
         };
         // The signal's ID starts with the email's idempotency key.
-        let (email, _) = signal.id.split_once(&format!(".{}", signal.kind))?;
+        let (email, _) = signal.id.split_once(&format!(".{suffix}"))?;
         let field = |name: &str| signal.data.get(name);
         let (Value::String(journey), Value::Int(version), Value::String(place)) =
             (field("journey")?, field("version")?, field("place")?)
         else {
             return None;
         };
-        let is_opt_out = signal.kind == broadcast::OPTED_OUT;
-        if is_opt_out && broadcast::of_journey(journey).is_none() {
+        let is_complaint = matches!(field("complaint"), Some(Value::Bool(true)));
+        if !is_open && broadcast::of_journey(journey).is_none() {
             return None;
         }
         let version = u32::try_from(*version).ok()?;
@@ -145,9 +158,11 @@ impl Engagement {
             journey: journey.clone(),
             version,
             place: place.clone(),
-            opened: !is_opt_out && is_first("opened"),
-            clicked: is_click && is_first("clicked"),
-            opted_out: is_opt_out && is_first("opted out"),
+            opened: is_open && is_first("opened"),
+            clicked: kind == "email.clicked" && is_first("clicked"),
+            opted_out: kind == broadcast::OPTED_OUT && is_first("opted out"),
+            bounced: kind == FEEDBACK && !is_complaint && is_first("bounced"),
+            complained: kind == FEEDBACK && is_complaint && is_first("complained"),
         };
         (!change.is_empty()).then_some((engagement, change))
     }
@@ -155,13 +170,14 @@ impl Engagement {
 
 impl<D: Distribution> Tally<D> {
     /// Counts the messages that these events settle or retry. `before` is as for [`Tally::count`]. Pass `across_merges`
-    /// only if all replicas can count retries after a merge.
+    /// only if all replicas can count retries after a merge, and `manual_skips` for a command from feature level 10.
     pub fn count_messages(
         &mut self,
         workspace: &str,
         before: Option<&Execution>,
         events: &[Event],
         across_merges: bool,
+        manual_skips: bool,
     ) {
         let is_adopted = across_merges && before.is_some_and(|e| e.origin.is_some());
         let mut standing = before.map(Standing::of);
@@ -193,7 +209,10 @@ impl<D: Distribution> Tally<D> {
                 outcome, attempt, ..
             } = &event.what
             {
-                counts.settle(outcome, *attempt);
+                counts.settle(
+                    outcome,
+                    *attempt == 0 || (manual_skips && skips_action(events, *number)),
+                );
             } else if is_adopted {
                 counts.retried_after_merge += 1;
             } else {
@@ -202,7 +221,7 @@ impl<D: Distribution> Tally<D> {
         }
     }
 
-    /// Counts an open or click.
+    /// Counts a reaction to an email.
     pub fn count_engagement(&mut self, workspace: &str, engagement: &Engagement) {
         let journey = self.of(workspace, &engagement.journey, engagement.version);
         let counts = journey.messages.entry(engagement.place.clone());
@@ -210,7 +229,16 @@ impl<D: Distribution> Tally<D> {
         counts.opened += u64::from(engagement.opened);
         counts.clicked += u64::from(engagement.clicked);
         counts.opted_out += u64::from(engagement.opted_out);
+        counts.bounced += u64::from(engagement.bounced);
+        counts.complained += u64::from(engagement.complained);
     }
+}
+
+/// Whether a command's events skip an action. A pending one is first given up, which is not a real failure.
+pub fn skips_action(events: &[Event], number: u64) -> bool {
+    events
+        .iter()
+        .any(|event| matches!(event.what, EventKind::Skipped { action, .. } if action == number))
 }
 
 /// Finds an action that was pending or failed before these events, or that one of them created.

@@ -63,6 +63,8 @@ impl Progress {
                 opened: emails.opened,
                 clicked: emails.clicked,
                 unsubscribed: emails.opted_out,
+                bounced_later: emails.bounced,
+                complained: emails.complained,
                 time_passed: with_reason(Reason::TimePassed),
             },
             before_email,

@@ -117,6 +117,11 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         .await?;
     }
 
+    super::until_news(client, "the totals agree", |_, c| {
+        (c.failed, c.bounced_later, c.complained) == (2, 2, 2)
+    })
+    .await?;
+
     for &n in erased {
         client
             .erase_customer(
@@ -438,6 +443,9 @@ async fn records_outlast_a_change_of_policy_and_a_restore() -> Result<()> {
     );
     let skipped = world.rows(&format!("{list} --only skipped")).await?;
     ensure!(column(&skipped, "/address") == [address(9)], "{skipped:?}");
+    let report = cli.json(&words("journey report order")).await?;
+    let counts = &report["messages"][3];
+    ensure!(counts["skipped"] == 1 && counts["failed"] == 0, "{report}");
     // The manager's email is not tracked, so it must not lower the rates.
     ensure!(world.card("order").await?["Sent"].as_f64() == Some(1.0));
 
