@@ -14,8 +14,9 @@ use crate::linking::{Answer, Records, Step};
 use crate::request::{CustomerKey, Input, Reply};
 use crate::shard::decision::Decision;
 use crate::shard::read::ReadError;
+use prost::Message;
 use serde_json::{Value, json};
-use sojourn_journey::broadcast::of_journey;
+use sojourn_journey::broadcast::{journey_name, of_journey};
 use sojourn_journey::contact::EMAIL;
 use sojourn_journey::contact::class::MessageClass;
 use sojourn_journey::contact::message::action_at;
@@ -24,13 +25,13 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_journey::plan::Catalog;
 use sojourn_journey::signal::Identifier;
-use sojourn_proto::stored::PastRequest;
+use sojourn_proto::stored::{CatalogBroadcast, PastRequest, SweepCause, cause::Cause};
 use sojourn_proto::v1::message_event::Kind;
 use sojourn_proto::v1::{self, MessageEvent, MessageRecord, MessageStatus};
 use std::collections::HashMap;
 use std::sync::Arc;
 use tokio::time::Instant;
-use xxhash_rust::xxh3::xxh3_128;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 /// The signal type that conditions use to ask about sent emails.
 pub const SENT_SIGNAL: &str = "email.sent";
@@ -64,9 +65,49 @@ pub(crate) fn event_id(decision: &Decision, event: &MessageEvent) -> String {
     format!("evt_{:032x}", xxh3_128(identity.as_bytes()))
 }
 
-/// The ID of the execution that a message belongs to.
+/// The ID of the execution that a message belongs to; empty for a member who was [`left_out`].
 pub(crate) fn execution_of(event: &MessageEvent) -> &str {
-    event.id.split('.').next().unwrap_or_default()
+    event.id.split_once('.').unwrap_or_default().0
+}
+
+/// The message ID of a member for whom a broadcast creates no email.
+pub fn left_out_id(broadcast: &CatalogBroadcast, key: &Identifier) -> String {
+    let record = crate::erasure::hash_of(&broadcast.workspace, key);
+    format!("{record:016x}-{}", broadcast.name)
+}
+
+/// The cause of the decision that records why a broadcast creates no email for a member. It does not count as activity.
+pub(crate) fn left_out(broadcast: &CatalogBroadcast, customer: &Customer, why: &str) -> Cause {
+    let id = left_out_id(broadcast, &customer.key);
+    let event = MessageEvent {
+        kind: Kind::Skipped.into(),
+        email: xxh3_64(id.as_bytes()),
+        id,
+        journey: journey_name(&broadcast.name),
+        class: MessageClass::Broadcast.word().to_owned(),
+        channel: EMAIL.to_owned(),
+        to: customer.address(EMAIL).unwrap_or_default(),
+        template: broadcast.content.clone().unwrap_or_default().template,
+        reason: why.to_owned(),
+        ..MessageEvent::default()
+    };
+    Cause::Sweep(SweepCause {
+        why: format!("left out of the broadcast {}: {why}", broadcast.name),
+        passive: true,
+        left_out: event.encode_to_vec().into(),
+        ..SweepCause::default()
+    })
+}
+
+/// The event of a decision whose cause is that a broadcast left the customer out.
+pub fn left_out_event(decision: &Decision) -> Option<MessageEvent> {
+    match &decision.cause {
+        Cause::Sweep(sweep) if !sweep.left_out.is_empty() => Some(MessageEvent {
+            time: decision.at.0,
+            ..MessageEvent::decode(&sweep.left_out[..]).ok()?
+        }),
+        _ => None,
+    }
 }
 
 /// Whether an event is about an email to the customer, rather than one to staff or a message on another channel.

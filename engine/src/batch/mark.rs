@@ -20,13 +20,16 @@ const OUTCOME_MASK: u64 = 0b11;
 /// The first batch number that does not fit in a mark.
 const BATCH_LIMIT: u64 = 1 << 28;
 
-/// An execution or a customer in one batch.
+/// An execution, a customer or an address in one batch.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Subject(u64);
 
 impl Subject {
     pub fn execution(batch: u64, id: ExecutionId) -> Subject {
-        let hash = xxhash_rust::xxh3::xxh3_64(id.to_string().as_bytes());
+        Subject::hashed(batch, xxhash_rust::xxh3::xxh3_64(id.to_string().as_bytes()))
+    }
+
+    pub fn hashed(batch: u64, hash: u64) -> Subject {
         Subject((batch << MARK_SHIFT) | ((hash >> 28) & !OUTCOME_MASK))
     }
 

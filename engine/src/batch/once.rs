@@ -1,10 +1,13 @@
 //! Sends a broadcast once per address. Each address is assigned to one listed record, and a record enters only with the
-//! address that it was assigned. Merges and address changes before a member's turn therefore cannot add a copy.
+//! address that it was assigned. A mark then ties its email to that address, so no merge or address change can add a copy.
 
+use super::mark::Subject;
 use crate::actions::gate::email_address;
-use sojourn_journey::broadcast::{CHANGED_RECIPIENT, SHARED_ADDRESS};
+use crate::catalog::WorkspaceView;
+use sojourn_journey::broadcast::{CHANGED_RECIPIENT, SHARED_ADDRESS, of_journey};
 use sojourn_journey::customer::Customer;
 use sojourn_proto::stored::{BatchAnswer, CatalogBroadcast};
+use sojourn_proto::v1::BatchOutcome;
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -17,6 +20,30 @@ pub fn is_once_per_address(broadcast: &CatalogBroadcast) -> bool {
 /// The hash of a customer's address, if it is valid. Reviews set its lowest bit for members who would get no email.
 pub fn address_hash(customer: &Customer) -> Option<u64> {
     email_address(customer).map(|address| xxh3_64(address.as_bytes()) << 1)
+}
+
+/// The subject of a customer's current address, if the broadcast goes to each address once. It is marked as done for the
+/// member who gets the email, and as skipped for those who share the address.
+pub(crate) fn subject(broadcast: &CatalogBroadcast, customer: &Customer) -> Option<Subject> {
+    let address = is_once_per_address(broadcast).then(|| address_hash(customer))??;
+    Some(Subject::hashed(broadcast.batch, address))
+}
+
+/// Whether a recipient now has an address that none of their records was assigned.
+pub(crate) fn has_moved(broadcast: &CatalogBroadcast, customer: &Customer) -> bool {
+    subject(broadcast, customer)
+        .is_some_and(|address| address.outcome(customer) != Some(BatchOutcome::Done))
+}
+
+/// Whether an audience asks about a broadcast that assigned the customer's address to another member. Only that member's
+/// record shows what the address received and opened, so only they can qualify for a follow-up.
+pub fn was_represented(space: &WorkspaceView, audience: &str, customer: &Customer) -> bool {
+    space.audiences.get(audience).is_some_and(|saved| {
+        let quoted = saved.audience.when.source.split(['"', '\'']);
+        quoted
+            .filter_map(|text| subject(space.broadcasts.get(of_journey(text)?)?, customer))
+            .any(|address| address.outcome(customer) == Some(BatchOutcome::Skipped))
+    })
 }
 
 /// Says that a record was assigned an address. It never equals the record's hash, and keeps only 31 bits of the address's.

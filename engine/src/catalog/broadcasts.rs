@@ -7,6 +7,7 @@
 
 use super::CatalogState;
 use super::batches::{self, Batches, Control};
+use crate::batch::once;
 use sojourn_journey::broadcast::{LATE_AFTER, Schedule, TOO_LATE, journey_name};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::execution::Execution;
@@ -179,6 +180,9 @@ pub(crate) fn withdrawal(
         _ if broadcast.closed => Some("withdrawn: the broadcast had ended before the restore"),
         _ if archived.is_some() || latest.is_some_and(|latest| latest != execution.run) => {
             Some("withdrawn: the customer was merged with another recipient")
+        }
+        _ if once::has_moved(broadcast, customer) => {
+            Some("withdrawn: the address changed after the recipients were selected")
         }
         BroadcastState::Paused => None,
         _ => is_late(broadcast, schedule(broadcast).due(customer), now).then_some(TOO_LATE),

@@ -130,7 +130,7 @@ pub(super) fn selected(
             );
             json["journey"] = json!(event.journey);
             json["instance"] = json!(event.instance);
-            json["execution"] = json!(execution_of(event));
+            json["execution"] = json!(optional(execution_of(event)));
             found.push(json.to_string().into());
         }
     }
@@ -156,8 +156,8 @@ fn optional(text: &str) -> Option<&str> {
 fn data(event: &v1::MessageEvent) -> Value {
     json!({
         "message_id": event.id,
-        "version": event.version,
-        "place": event.place,
+        "version": (event.version > 0).then_some(event.version),
+        "place": optional(&event.place),
         "broadcast": broadcast::of_journey(&event.journey),
         "class": optional(&event.class),
         "channel": event.channel,

@@ -2,7 +2,7 @@
 //! agree with the journeys' message counts.
 
 use super::delivery::{Delivery, SUBJECT_CHARS, is_on_channel};
-use super::{ON_CHANNEL, OWN_SOURCE, SENT_SIGNAL, classify, is_customer_email};
+use super::{ON_CHANNEL, OWN_SOURCE, SENT_SIGNAL, classify, is_customer_email, left_out_event};
 use crate::actions::attempt::{READDRESSED, idempotency_key};
 use crate::actions::email::is_bounce;
 use crate::actions::recipients;
@@ -76,6 +76,7 @@ impl<'a> Follower<'a> {
         let workspace = decision.workspace.as_str();
         match &decision.cause {
             Cause::Signal(signal) => self.add_signal(decision, signal),
+            Cause::Sweep(_) => self.events.extend(left_out_event(decision)),
             Cause::Link(link) => {
                 if let Some(Step::Adopt(adopt)) = &link.step {
                     for execution in packed_from(&adopt.packed)?.executions {
@@ -375,6 +376,7 @@ pub(crate) fn may_have_events(decision: &Decision) -> bool {
         .counted
         .as_ref()
         .is_some_and(|c| c.engagement.is_some())
+        || left_out_event(decision).is_some()
         || matches!(&decision.cause, Cause::Signal(sent) if sent.r#type == FEEDBACK || sent.r#type == UNSUBSCRIBED_SIGNAL)
 }
 
@@ -383,6 +385,7 @@ pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
     const EVENTS: [u32; 2] = [9, 5];
     const SIGNAL_TYPE: [u32; 3] = [7, 1, 3];
     const LEFT_EXECUTION: [u32; 3] = [7, 3, 6];
+    const LEFT_OUT: [u32; 3] = [7, 6, 4];
     const EXPIRY: [u32; 3] = [7, 7, 1];
     const ADOPTION: [u32; 3] = [7, 8, 3];
     const ENGAGEMENT: [u32; 2] = [40, 1];
@@ -401,6 +404,7 @@ pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
         || exists(&ENGAGEMENT)?
         || exists(&ADOPTION)?
         || exists(&LEFT_EXECUTION)?
+        || exists(&LEFT_OUT)?
         || exists(&EXPIRY)?
         || any(decision, &SIGNAL_TYPE, &|kind| {
             Ok(kind == UNSUBSCRIBED_SIGNAL.as_bytes() || kind == FEEDBACK.as_bytes())

@@ -89,7 +89,7 @@ impl AwakeCustomer {
             return Ok(Answer::Busy.into());
         };
         if let Operation::Enrol(enrol) = &selection.operation {
-            return self.enrol(record, (&view, batch, enrol), id).await;
+            return self.enrol(sent, record, (&view, batch, enrol), id).await;
         }
         if let Some(answer) = known_answer(record, batch.number, id) {
             return Ok(answer.into());

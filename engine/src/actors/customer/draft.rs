@@ -63,9 +63,9 @@ pub(super) struct Draft {
 /// The cause of a decision that the owner makes of its own accord. A `passive` one does not count as activity.
 pub(super) fn sweep(why: &str, passive: bool) -> Cause {
     Cause::Sweep(stored::SweepCause {
-        execution: String::new(),
         why: why.to_owned(),
         passive,
+        ..Default::default()
     })
 }
 

@@ -8,23 +8,26 @@ use crate::batch::{members, once};
 use crate::catalog::broadcasts::{is_late, schedule};
 use crate::catalog::{View, WorkspaceView};
 use crate::linking::Answer;
+use crate::messages;
 use crate::request::{Input, Reply};
 use crate::shard::customer::CustomerState;
 use sojourn_journey::audience::Key;
-use sojourn_journey::broadcast::TOO_LATE;
+use sojourn_journey::broadcast::{SHARED_ADDRESS, TOO_LATE};
 use sojourn_journey::customer::Customer;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_journey::plan::{Catalog, Enrolment};
 use sojourn_journey::time::Time;
 use sojourn_journey::turn;
-use sojourn_proto::stored::CatalogBatch;
+use sojourn_proto::stored::{CatalogBatch, CatalogBroadcast};
 use sojourn_proto::v1::BatchOutcome;
 use sojourn_proto::v1::batch_operation::Enrol;
 use std::sync::Arc;
 
-/// The answer of a record that is not a customer, or has a mark of the batch. `entry` is the ID in the batch's list.
+/// The answer of a record that is not a customer, or has already entered. `entry` is the ID in the batch's list.
 fn known_answer(record: &CustomerState, batch: u64, entry: ExecutionId) -> Option<Answer> {
-    let is_marked = |subject: Subject| subject.outcome(&record.customer).is_some();
+    let is_marked =
+        |subject: Subject| subject.outcome(&record.customer) == Some(BatchOutcome::Done);
     if record.linking.is_frozen() {
         Some(Answer::Busy)
     } else if let Some(to) = record.pointer() {
@@ -59,16 +62,56 @@ fn exclusion(
 
 impl AwakeCustomer {
     /// Why a broadcast that goes to each address once leaves this record out.
-    fn address_exclusion(&self, batch: u64, customer: &Customer) -> Option<&'static str> {
+    fn address_exclusion(
+        &self,
+        space: &WorkspaceView,
+        enrol: &Enrol,
+        customer: &Customer,
+    ) -> Option<&'static str> {
+        let broadcast = space.broadcasts.get(&enrol.broadcast);
+        let batch = broadcast
+            .filter(|broadcast| once::is_once_per_address(broadcast))?
+            .batch;
         let address = once::address_hash(customer)?;
+        if once::was_represented(space, &enrol.audience, customer) {
+            return Some(SHARED_ADDRESS);
+        }
         let state = self.context.state.lock();
         let choices = state.batches.get(batch).map(|list| list.choices.clone());
         once::exclusion(&choices.unwrap_or_default(), self.me.hash, address)
     }
 
+    /// Records that a broadcast skips this member. The caller gets its answer once that has been applied.
+    fn leave_out(
+        &mut self,
+        sent: &Arc<Input>,
+        (batch, broadcast): (&CatalogBatch, &CatalogBroadcast),
+        listed: Subject,
+        why: &str,
+    ) -> Result<(), Reply> {
+        // A customer who returns after an erasure is not the listed member.
+        let member = self.living().filter(|record| {
+            record.erased_at.is_none_or(|at| at.0 < batch.created_at)
+                && listed.outcome(&record.customer).is_none()
+                && self.context.has(Feature::MessageRecords)
+        });
+        let Some(customer) = member.map(|record| record.customer.clone()) else {
+            return Ok(());
+        };
+        let shared = once::subject(broadcast, &customer).filter(|_| why == SHARED_ADDRESS);
+        let marks = shared
+            .into_iter()
+            .chain([listed])
+            .map(|subject| subject.mark(BatchOutcome::Skipped));
+        let cause = messages::left_out(broadcast, &customer, why);
+        let draft = with_marks(self.draft(cause, customer), marks.collect());
+        self.propose_own(sent.clone(), draft)
+    }
+
     /// Handles one entry of a batch's list. `record` is the committed state.
     pub(super) async fn enrol(
         &mut self,
+        item: &Arc<Input>,
         record: &CustomerState,
         (view, batch, enrol): (&View, &CatalogBatch, &Enrol),
         entry: ExecutionId,
@@ -94,27 +137,38 @@ impl AwakeCustomer {
         {
             return Ok(Answer::Busy.into());
         }
-        if let Some(why) = exclusion(space, enrol, &record.customer, self.now()) {
-            return Ok(Answer::Skipped(why.to_owned()).into());
-        }
-        if broadcast.is_some_and(|broadcast| once::is_once_per_address(broadcast))
-            && let Some(why) = self.address_exclusion(batch.number, &record.customer)
-        {
-            return Ok(Answer::Skipped(why.to_owned()).into());
-        }
+        let subject = |id| Subject::execution(batch.number, id);
+        let excluded = exclusion(space, enrol, &record.customer, self.now())
+            .or_else(|| self.address_exclusion(space, enrol, &record.customer))
+            .or_else(|| {
+                subject(entry)
+                    .outcome(&record.customer)
+                    .map(|_| "left out in an earlier attempt")
+            });
         let enrolment = Enrolment {
             audience: &enrol.audience,
             journey: &enrol.journey,
             again: enrol.again,
         };
         let input = turn::Input::Enrol(enrolment, signal);
-        let draft = match self.item_turn(sent, input).await? {
-            Response::Decision(draft) => draft,
-            answer => return Ok(answer),
+        let response = match excluded {
+            Some(why) => Answer::Skipped(why.to_owned()).into(),
+            None => self.item_turn(sent, input).await?,
         };
-        let subject = |id| Subject::execution(batch.number, id);
+        let why = match &response {
+            Response::Reply(Reply::Link(Answer::Refused(why))) => Some(why.as_str()),
+            _ => excluded,
+        };
+        if let Some((broadcast, why)) = broadcast.zip(why) {
+            self.leave_out(item, (batch, &**broadcast), subject(entry), why)?;
+        }
+        let Response::Decision(draft) = response else {
+            return Ok(response);
+        };
         let done = [subject(entry), Subject::customer(batch.number)];
         let mut marks = Vec::from(done.map(|subject| subject.mark(BatchOutcome::Done)));
+        let address = broadcast.and_then(|broadcast| once::subject(broadcast, &record.customer));
+        marks.extend(address.map(|address| address.mark(BatchOutcome::Done)));
         // This lets filters select the execution by its batch. A broadcast's are selected by their journey.
         if enrol.broadcast.is_empty() {
             let started = draft.changes.executions.iter();

@@ -239,9 +239,8 @@ impl Restore<'_> {
         let id = record.id();
         let (machine, _) = self.shard(id);
         let cause = stored::cause::Cause::Sweep(stored::SweepCause {
-            execution: String::new(),
             why: "a restore applied a later change of consent".to_owned(),
-            passive: false,
+            ..Default::default()
         });
         let who = (record.workspace.as_str(), record.customer.key.clone());
         let customers = machine.state.lock().customers;

@@ -7,7 +7,7 @@ use crate::executions::unreadable;
 use crate::linking::customer_or_empty;
 use futures::{StreamExt, TryStreamExt, stream};
 use sojourn_engine::convert::value::{identifier_from, identifier_to};
-use sojourn_engine::messages::{events_of, fold};
+use sojourn_engine::messages::{events_of, fold, left_out_id};
 use sojourn_journey::broadcast::journey_name;
 use sojourn_journey::contact::EMAIL;
 use sojourn_journey::contact::class::MessageClass;
@@ -228,7 +228,7 @@ impl MessagesService {
             workspace: broadcast.workspace.clone(),
             number: broadcast.batch,
             outcome: outcome.into(),
-            page_size: request.page_size,
+            page_size: page_of(request.page_size)?.min(PAGE_RECIPIENTS) as u32,
             page_token: request.page_token[prefix.len()..].to_owned(),
         };
         let here = || read::results(&self.batches, call, &wanted);
@@ -259,8 +259,17 @@ impl MessagesService {
             journey: journey_name(&broadcast.name),
             ..MessageRecord::default()
         });
+        // History has the full record, except after a cancellation or below feature level 10.
+        let reads = stream::iter(Vec::from_iter(messages)).map(|listed| async move {
+            let key = identifier_from(listed.customer.clone().unwrap_or_default());
+            let all = Box::pin(self.messages(call, &broadcast.workspace, &key)).await?;
+            let own = all
+                .into_iter()
+                .find(|one| one.id == left_out_id(broadcast, &key));
+            Ok::<_, Status>(own.unwrap_or(listed))
+        });
         Ok(v1::ListMessagesResponse {
-            messages: messages.collect(),
+            messages: reads.buffered(CONCURRENCY).try_collect().await?,
             next_page_token: match page.next_page_token.as_str() {
                 "" => LEFT_OUT.get(part + 1).map_or("", |next| next.0).to_owned(),
                 token => format!("{prefix}{token}"),

@@ -97,7 +97,7 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
     }
     let mut expected = [
         accepted.clone(),
-        of(&[left_topic, capped]),
+        of(&[opted_out, left_topic, capped]),
         of(&[refused, bounced]),
         of(&[clicked]),
         of(&[clicked]),
@@ -140,17 +140,6 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
         let listed = world
             .rows(&format!("broadcast recipients news --only {result}"))
             .await?;
-        // Those who had opted out never had an email, so only the recipients list them.
-        let (left_out, listed): (Vec<_>, Vec<_>) =
-            listed.into_iter().partition(|row| row["id"] == "");
-        let members = opted_out
-            .iter()
-            .filter(|_| *result == "skipped")
-            .map(|n| format!("m{n}"));
-        ensure!(
-            column(&left_out, "/customer/value") == sorted(members),
-            "{left_out:?}"
-        );
         ensure!(
             column(&listed, "/address") == *expected,
             "{result}: {listed:?}"

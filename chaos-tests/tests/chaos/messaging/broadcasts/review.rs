@@ -366,3 +366,37 @@ async fn members_who_move_to_an_address_before_their_turn_add_no_copy() -> Resul
     ensure!(got.windows(2).all(|pair| pair[0] != pair[1]), "{got:?}");
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_shared_address_gets_no_copy_from_a_waiting_email_or_a_follow_up() -> Result<()> {
+    let (shop, cli) = shop(setup(), 0).await?;
+    run(&cli, 0, "identity put crm email").await?;
+    for (n, to) in [(10, 0), (11, 0), (12, 2), (13, 3), (14, 4)] {
+        add(&shop, n, &super::address(to), "").await?;
+    }
+    run(&cli, 0, "sending pause --reason test").await?;
+    run(&cli, 0, &format!("{SEND} --once-per-address --at-most 5")).await?;
+    until_news(&shop.client, "four have entered", |_, c| c.entered == 4).await?;
+    add(&shop, 12, "c0@example.org", "").await?;
+    // The merged customer has the newer address, which one of their records was assigned.
+    run(&cli, 0, "customer merge crm=14 --into crm=13 --reason test").await?;
+    run(&cli, 0, "sending resume").await?;
+    sent(&shop.client).await?;
+    let got = recipients(&shop.relay);
+    ensure!(got == addresses([0, 4]), "{got:?}");
+
+    add(&shop, 12, "c5@example.org", "").await?;
+    let when = "!happened(email.sent, signal.data.journey == 'broadcast.news')";
+    let missed = json!({ "audience": "missed", "when": when }).to_string();
+    shop.client.put_audience(&missed, None, "ann").await?;
+    let again = "broadcast send again --audience missed --template news --once-per-address";
+    let review = cli.json(&words(again)).await?;
+    ensure!(
+        review["reached"] == 1 && by_code(&review["excluded"]) == json!({ "shared_address": 1 }),
+        "{review}"
+    );
+    run(&cli, 0, &format!("{again} --at-most 2 --wait")).await?;
+    let got = recipients(&shop.relay);
+    ensure!(got == addresses([0, 4, 5]), "{got:?}");
+    Ok(())
+}

@@ -5,7 +5,7 @@ use serde_json::{Map, Value as Json, json};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::topics::{JOINED, choice_key};
 use sojourn_engine::erasure::{RecordId, hashed_address};
-use sojourn_engine::messages::ON_CHANNEL;
+use sojourn_engine::messages::{ON_CHANNEL, left_out_event};
 use sojourn_engine::shard::decision::Decision;
 use sojourn_journey::audience::Audiences;
 use sojourn_journey::customer::Customer;
@@ -214,6 +214,11 @@ pub(super) fn decision(decision: &Decision) -> Vec<String> {
             let head = json!({ "kind": "email", "at": at, "execution": cause.execution, "action_number": cause.action });
             lines.push(with_raw(&head, &[("details", &cause.delivery[..])]));
         }
+        Cause::Sweep(_) => lines.extend(left_out_event(decision).map(|email| {
+            let details =
+                json!({ "to": email.to, "journey": email.journey, "skipped": email.reason });
+            json!({ "kind": "email", "at": at, "details": details }).to_string()
+        })),
         Cause::Command(command) => {
             let by = command.by.clone().unwrap_or_default();
             let line = json!({
