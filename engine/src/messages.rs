@@ -25,7 +25,7 @@ use sojourn_journey::customer::Customer;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_journey::plan::Catalog;
 use sojourn_journey::signal::Identifier;
-use sojourn_proto::stored::{CatalogBroadcast, PastRequest, SweepCause, cause::Cause};
+use sojourn_proto::stored::{CatalogBroadcast, PastPage, PastRequest, SweepCause, cause::Cause};
 use sojourn_proto::v1::message_event::Kind;
 use sojourn_proto::v1::{self, MessageEvent, MessageRecord, MessageStatus};
 use std::collections::HashMap;
@@ -176,25 +176,48 @@ pub async fn events_of(
     customer: &Customer,
     until: Instant,
 ) -> Result<Vec<MessageEvent>, ReadError> {
-    let (mut events, keys) = (Vec::new(), Vec::from_iter(customer.owned().cloned()));
+    let request = PastRequest {
+        messages: true,
+        ..PastRequest::default()
+    };
+    Ok(past_of(records, workspace, customer, request, until)
+        .await?
+        .messages)
+}
+
+/// Collects the signals and message events that a request selects, in the same way.
+///
+/// # Errors
+/// A record cannot be read by `until`.
+pub async fn past_of(
+    records: &dyn Records,
+    workspace: &str,
+    customer: &Customer,
+    request: PastRequest,
+    until: Instant,
+) -> Result<PastPage, ReadError> {
+    let (mut all, keys) = (
+        PastPage::default(),
+        Vec::from_iter(customer.owned().cloned()),
+    );
     for key in keys {
         let mut next = Some(0);
         while let Some(from) = next {
             let request = PastRequest {
-                messages: true,
                 from,
-                ..PastRequest::default()
+                ..request.clone()
             };
             let input = Arc::new(Input::Link(Box::new(Step::Past(request))));
             let record = CustomerKey::new(workspace, key.clone());
             let Reply::Link(Answer::Past(page)) = records.ask(record, input, until).await else {
                 return Err(ReadError::Elsewhere);
             };
-            events.extend(page.messages);
+            all.messages.extend(page.messages);
+            all.signals.extend(page.signals);
             next = page.next;
         }
     }
-    Ok(events)
+    Ok(all)
 }
 
 /// Combines a customer's events into one record for each message, oldest first.

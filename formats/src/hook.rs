@@ -139,11 +139,14 @@ impl Items {
     fn push(
         &mut self,
         event: Result<Event, Skip>,
-        opt_outs: Vec<OptOut>,
+        mut opt_outs: Vec<OptOut>,
         json: &str,
     ) -> Result<(), Unreadable> {
         if self.items.len() == EVENTS {
             return Err(too_many_events());
+        }
+        for opt_out in &mut opt_outs {
+            opt_out.find_message_ids(json);
         }
         self.bytes += opt_outs.iter().map(OptOut::bytes).sum::<usize>();
         self.bytes += match &event {

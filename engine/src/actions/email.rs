@@ -16,6 +16,7 @@ mod reply;
 mod smtp;
 pub mod template;
 
+pub use compose::message_id;
 pub use inbox::Inbox;
 pub use relay::{PASSWORD_SECRET, Password, Relay, RelayConfig, Relays, is_host_name};
 

@@ -221,6 +221,12 @@ impl Definition {
                 None => items.push(event, opt_outs, &item.to_json()),
             }
         })?;
+        // The whole request is about its only event, whose item may be just a recipient.
+        if let [only] = items.items.as_mut_slice() {
+            for opt_out in &mut only.opt_outs {
+                opt_out.find_message_ids(&body.to_json());
+            }
+        }
         Ok(items)
     }
 

@@ -8,6 +8,11 @@ use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::fmt;
 
+/// The length of the local part of Sojourn's `Message-ID`s.
+const MESSAGE_ID_DIGITS: usize = 32;
+/// The most of them that are kept for one opt-out.
+const MESSAGE_IDS: usize = 4;
+
 /// Why someone must not be contacted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reason {
@@ -58,6 +63,8 @@ pub struct OptOut {
     pub note: String,
     /// Whether a bounce or complaint also raises `email.bounced` or `email.complained`.
     pub raises_signal: bool,
+    /// The local parts of Sojourn's `Message-ID`s that its event quotes.
+    pub message_ids: Vec<String>,
     /// Whether the event's own signal records it, provided that the signal is accepted.
     pub is_in_signal: bool,
     /// The same for each delivery of its event. The server sets it.
@@ -77,6 +84,15 @@ impl OptOut {
             is_in_signal: true,
             ..OptOut::default()
         })
+    }
+
+    /// Looks for `Message-ID`s anywhere in a text, because each provider has its own field for them.
+    pub(super) fn find_message_ids(&mut self, text: &str) {
+        let before = text
+            .match_indices('@')
+            .filter_map(|(at, _)| text.get(at.checked_sub(MESSAGE_ID_DIGITS)?..at));
+        let ids = before.filter(|id| id.bytes().all(|byte| byte.is_ascii_hexdigit()));
+        self.message_ids = ids.take(MESSAGE_IDS).map(str::to_owned).collect();
     }
 
     /// The size of its texts.

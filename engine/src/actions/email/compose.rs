@@ -321,7 +321,7 @@ impl Content {
 }
 
 /// The local part of a `Message-ID`. Every attempt has the same one, so receivers can recognise a repeat.
-pub(super) fn message_id(idempotency_key: &str) -> String {
+pub fn message_id(idempotency_key: &str) -> String {
     hex::encode(&Sha256::digest(idempotency_key.as_bytes())[..16])
 }
 

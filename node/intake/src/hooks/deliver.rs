@@ -317,7 +317,7 @@ impl Intake {
         // These come first, so that no journey reacts to an event by writing to the same address.
         self.unrecorded(separate).record(&mut recorder).await;
         admitted?;
-        let feedback = feedback::start(&self.api, &self.hook.workspace, &all);
+        let feedback = feedback::start(&self.api, &self.hook, &all);
         recorder.withhold(&mut items, &personal).await;
         recorder.resubscribe(&items, now).await;
         recorder.follow(&arrivals).await;
@@ -355,7 +355,7 @@ impl Intake {
         // Another request may have brought an opt-out just before the address was stored.
         arrivals.retain(|arrival| arrival.is_key);
         recorder.follow(&arrivals).await;
-        feedback.await;
+        recorder.searching.extend(feedback.await);
         for (index, note) in recorder.notes {
             if !results[index].is_erased() {
                 results[index].notes.push(note);

@@ -1,14 +1,15 @@
-//! Adds the bounces and complaints that a provider reports to the record of the address's latest email.
+//! Adds the bounces and complaints that a provider reports to the message records. The address is already suppressed by then.
 //!
-//! The address is already suppressed by then. Finding the email needs a search of all customers, so a request waits only
-//! briefly for it, and its response does not depend on it.
+//! As with opt-outs, a request is acknowledged only once its reports are stored, and the node keeps trying by itself.
 
 use super::HooksService;
 use super::opt_outs::Numbered;
+use futures::future::join_all;
 use serde_json::json;
+use sojourn_engine::actions::email::message_id;
 use sojourn_engine::catalog::address::{Recipients, normalize};
 use sojourn_engine::convert::value::identifier_from;
-use sojourn_engine::messages::{events_of, fold, is_customer_email, signal_about};
+use sojourn_engine::messages::{events_of, fold, is_customer_email, past_of, signal_about};
 use sojourn_engine::request::{Input, Reply};
 use sojourn_formats::hook::{OptOut, Reason};
 use sojourn_journey::action_kind::Destination;
@@ -23,6 +24,7 @@ use sojourn_node_journeys::linking::customer_or_empty;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::stored::{CatalogHook, PastRequest};
 use sojourn_proto::v1::{self, MessageEvent, MessageRecord, MessageStatus, message_event::Kind};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -31,14 +33,14 @@ use tokio::sync::Semaphore;
 use tonic::{Code, Status};
 
 /// How long a request waits for its reports to be recorded.
-const WAIT: Duration = Duration::from_secs(2);
+const WAIT: Duration = Duration::from_secs(4);
 /// The seconds before each attempt.
-const PAUSES: [u64; 7] = [0, 1, 3, 10, 30, 120, 600];
+const PAUSES: [u64; 8] = [0, 1, 1, 3, 10, 30, 120, 600];
 /// The attempts that wait for an email whose acceptance may not have been recorded yet.
 const PATIENT_ATTEMPTS: usize = 2;
 /// The reports that can wait on one node, and those that are looked up at the same time.
 const WAITING: usize = 100_000;
-const RUNNING: usize = 4;
+const RUNNING: usize = 16;
 /// A search stops once it has found this many customers with the address.
 const CANDIDATES: usize = 1_000;
 const NOTE_CHARS: usize = 200;
@@ -76,67 +78,92 @@ impl Default for Limits {
 struct Report {
     /// In normalised form.
     address: String,
-    identifiers: Vec<v1::Identifier>,
     time: i64,
     is_complaint: bool,
-    note: String,
-    raises_signal: bool,
+    opt_out: OptOut,
 }
 
-/// Starts recording a request's bounces and complaints. That continues even if the result is not awaited.
+/// Starts recording a request's bounces and complaints, which continues even if the result is not awaited. The result has the
+/// positions of the events that the sender must deliver again.
 pub(super) fn start(
     service: &HooksService,
-    workspace: &str,
+    hook: &CatalogHook,
     opt_outs: &[Numbered],
-) -> impl Future<Output = ()> + use<> {
-    let reports = Vec::from_iter(opt_outs.iter().filter_map(|(_, one)| Report::of(one)));
-    let mut task = None;
-    if !reports.is_empty() && service.api.require(Feature::MessageRecords).is_ok() {
-        if let Ok(permit) = service
-            .feedback
-            .waiting
-            .clone()
-            .try_acquire_many_owned(reports.len() as u32)
+) -> impl Future<Output = Vec<usize>> + use<> {
+    let (mut positions, mut reports) = (Vec::new(), Vec::new());
+    for (position, opt_out) in opt_outs {
+        if let Some(report) = Report::of(opt_out)
+            && service.api.require(Feature::MessageRecords).is_ok()
+            && !service.searched.is_reported(hook, opt_out)
         {
-            let (service, workspace) = (service.clone(), workspace.to_owned());
-            task = Some(tokio::spawn(async move {
-                let recording = Box::pin(record_all(&service, &workspace, reports));
-                service.api.closing.run_until_cancelled(recording).await;
-                drop(permit);
-            }));
-        } else {
-            tracing::warn!(
-                workspace,
-                "too many bounces and complaints are waiting; some are missing from the message records"
-            );
+            service.searched.insert(hook, opt_out);
+            positions.push(*position);
+            reports.push(report);
         }
     }
+    let waiting = service.feedback.waiting.clone();
+    let permit = waiting
+        .try_acquire_many_owned(reports.len() as u32)
+        .ok()
+        .filter(|_| !reports.is_empty());
+    let task = permit.map(|permit| {
+        let (service, hook) = (service.clone(), hook.clone());
+        tokio::spawn(async move {
+            let _permit = permit;
+            let recording = Box::pin(record_all(&service, &hook, reports));
+            service.api.closing.run_until_cancelled(recording).await
+        })
+    });
     async move {
-        if let Some(task) = task {
-            drop(tokio::time::timeout(WAIT, task).await);
+        if let Some(task) = task
+            && let Ok(Ok(Some(true))) = tokio::time::timeout(WAIT, task).await
+        {
+            positions.clear();
         }
+        positions
     }
 }
 
-async fn record_all(service: &HooksService, workspace: &str, mut reports: Vec<Report>) {
+/// Returns whether every report was recorded.
+async fn record_all(service: &HooksService, hook: &CatalogHook, mut reports: Vec<Report>) -> bool {
     for (attempt, pause) in PAUSES.into_iter().enumerate() {
         tokio::time::sleep(Duration::from_secs(pause)).await;
-        for report in std::mem::take(&mut reports) {
-            let _turn = service.feedback.running.acquire().await;
-            let recorded = report
-                .record(&service.api, workspace, attempt < PATIENT_ATTEMPTS)
-                .await;
-            reports.extend(recorded.is_err().then_some(report));
+        let mut queue = std::mem::take(&mut reports);
+        while !queue.is_empty() {
+            let mut each = Vec::new();
+            for report in queue.drain(..queue.len().min(RUNNING)) {
+                each.push(try_once(service, hook, report, attempt < PATIENT_ATTEMPTS));
+            }
+            let failed = join_all(each).await;
+            reports.extend(failed.into_iter().flatten());
         }
         if reports.is_empty() {
-            return;
+            return true;
         }
     }
     tracing::warn!(
-        workspace,
+        workspace = hook.workspace,
         count = reports.len(),
         "bounces or complaints could not be added to the message records"
     );
+    false
+}
+
+/// Returns the report if it needs another attempt.
+async fn try_once(
+    service: &HooksService,
+    hook: &CatalogHook,
+    report: Report,
+    is_patient: bool,
+) -> Option<Report> {
+    let _turn = service.feedback.running.acquire().await;
+    let recorded = Box::pin(report.record(&service.api, &hook.workspace, is_patient)).await;
+    // No retry can repair an invalid identifier or address.
+    if recorded.is_err_and(|status| status.code() != Code::InvalidArgument) {
+        return Some(report);
+    }
+    service.searched.set_reported(hook, &report.opt_out);
+    None
 }
 
 impl Report {
@@ -146,12 +173,30 @@ impl Report {
             && matches!(opt_out.reason, Reason::HardBounce | Reason::Complaint);
         is_report.then(|| Report {
             address,
-            identifiers: opt_out.identifiers.clone(),
             time: opt_out.time.unwrap_or_default(),
             is_complaint: opt_out.reason == Reason::Complaint,
-            note: opt_out.note.chars().take(NOTE_CHARS).collect(),
-            raises_signal: opt_out.raises_signal,
+            opt_out: opt_out.clone(),
         })
+    }
+
+    /// The type of its common signal.
+    fn kind(&self) -> &'static str {
+        match self.is_complaint {
+            true => "email.complained",
+            false => "email.bounced",
+        }
+    }
+
+    /// The valid identifiers that its event names.
+    fn keys(&self) -> Vec<Identifier> {
+        let all = self.opt_out.identifiers.iter();
+        all.filter_map(|one| Identifier::new(&one.name, &one.value).ok())
+            .collect()
+    }
+
+    /// Whether it quotes the `Message-ID` of the email with this idempotency key.
+    fn names(&self, key: &str) -> bool {
+        self.opt_out.message_ids.contains(&message_id(key))
     }
 
     /// Whether the report can be about a message, provided that it was sent.
@@ -162,8 +207,9 @@ impl Report {
             BOUNCES_WITHIN
         };
         let period = self.time.saturating_sub(within.0)..=self.time + RECORDING_MARGIN.0;
-        message.created_at <= self.time + CLOCK_MARGIN.0
-            && message.sent_at.is_none_or(|at| period.contains(&at))
+        let is_timely = message.created_at <= self.time + CLOCK_MARGIN.0
+            && message.sent_at.is_none_or(|at| period.contains(&at));
+        (is_timely || self.names(&message.id))
             && normalize(&message.address).is_ok_and(|address| address == self.address)
     }
 
@@ -199,8 +245,8 @@ impl Report {
         }
     }
 
-    /// Finds the latest email that fits. A bounce also covers its copies for other customers who share the address, unless
-    /// one of them was opened: then it is about mail that another system sent.
+    /// Finds the email that the report names, or else the latest that fits. In that case, a bounce also covers its copies for
+    /// other customers who share the address, unless one of them was opened: then it is about mail that another system sent.
     async fn emails(
         &self,
         api: &Arc<ApiContext>,
@@ -208,13 +254,20 @@ impl Report {
         is_patient: bool,
     ) -> Result<Vec<Email>, Status> {
         let mut keys = BTreeSet::from_iter(Identifier::new(EMAIL, &self.address));
-        keys.extend(
-            self.identifiers
-                .iter()
-                .filter_map(|one| Identifier::new(&one.name, &one.value).ok()),
-        );
-        keys.extend(self.search(api, workspace).await?);
-        let mut found = self.latest_of(api, workspace, keys, is_patient).await?;
+        keys.extend(self.keys());
+        let mut found = self
+            .latest_of(api, workspace, keys.clone(), is_patient)
+            .await?;
+        if !found.iter().any(|((sent, _), _)| self.names(&sent.id)) {
+            let others = BTreeSet::from_iter(self.search(api, workspace).await?);
+            found.extend(
+                self.latest_of(api, workspace, &others - &keys, is_patient)
+                    .await?,
+            );
+        }
+        if let Some((named, _)) = found.iter().find(|((sent, _), _)| self.names(&sent.id)) {
+            return Ok(vec![named.clone()]);
+        }
         let all = found.iter().map(|((sent, _), _)| sent);
         if let Some(latest) = all.max_by_key(|sent| sent.time).cloned() {
             let is_copy = |sent: &MessageEvent| {
@@ -253,7 +306,7 @@ impl Report {
         })
     }
 
-    /// Each of these customers' latest email that fits, and whether it was opened.
+    /// Each of these customers' named or latest email that fits, and whether it was opened.
     async fn latest_of(
         &self,
         api: &Arc<ApiContext>,
@@ -269,6 +322,9 @@ impl Report {
             let events = events.map_err(|error| unreadable(&error))?;
             let mut fitting = fold(events.clone());
             fitting.retain(|message| self.fits(message));
+            if fitting.iter().any(|message| self.names(&message.id)) {
+                fitting.retain(|message| self.names(&message.id));
+            }
             if is_patient
                 && fitting
                     .iter()
@@ -278,7 +334,16 @@ impl Report {
                     "an email to the address may just have been sent",
                 ));
             }
-            if let Some(latest) = fitting.iter().max_by_key(|message| message.sent_at) {
+            // A report is a repeat if nothing has been sent since the previous one.
+            let latest = fitting.iter().max_by_key(|message| {
+                let reported = if self.is_complaint {
+                    message.complained_at
+                } else {
+                    message.bounced_at
+                };
+                message.sent_at.and(reported).or(message.sent_at)
+            });
+            if let Some(latest) = latest {
                 let sent = events
                     .into_iter()
                     .find(|event| event.kind() == Kind::Sent && event.id == latest.id);
@@ -288,26 +353,41 @@ impl Report {
         Ok(found)
     }
 
+    /// Whether a report without an email raises the common signal. Providers repeat reports, sometimes with another time.
+    async fn is_news(&self, api: &Arc<ApiContext>, workspace: &str) -> Result<bool, Status> {
+        let is_wanted = self.opt_out.raises_signal && !self.is_about_staff(api, workspace);
+        let Some(key) = self.keys().into_iter().next().filter(|_| is_wanted) else {
+            return Ok(false);
+        };
+        let call = CallContext::internal();
+        let customer = Box::pin(customer_or_empty(api, &call, workspace, &key)).await?;
+        let request = PastRequest {
+            types: [(self.kind().to_owned(), i64::MAX)].into(),
+            ..PastRequest::default()
+        };
+        let past = past_of(&*api.router, workspace, &customer, request, call.until).await;
+        let earlier = past.map_err(|error| unreadable(&error))?.signals;
+        Ok(earlier
+            .iter()
+            .all(|one| one.occurred.abs_diff(self.time) >= DAY.0.unsigned_abs()))
+    }
+
     /// The signal for the email's record, and the common one if the hook asks for it.
     fn signals(&self, email: Option<Email>) -> Vec<v1::Signal> {
-        let (kind, data) = match self.is_complaint {
-            true => ("email.complained", json!({ "to": self.address })),
-            false => (
-                "email.bounced",
-                json!({ "to": self.address, "hard": true, "error": self.note }),
-            ),
-        };
+        let (kind, mut data) = (self.kind(), json!({ "to": self.address }));
+        if !self.is_complaint {
+            data["hard"] = json!(true);
+            data["error"] = String::from_iter(self.opt_out.note.chars().take(NOTE_CHARS)).into();
+        }
         let Some((email, key)) = email else {
-            let is_raised = self.raises_signal && !self.identifiers.is_empty();
-            return Vec::from_iter(is_raised.then(|| v1::Signal {
-                // Providers repeat a report, sometimes with another time.
+            return vec![v1::Signal {
                 id: format!("{kind}@{}", self.time / DAY.0),
                 source: FEEDBACK_SOURCE.to_owned(),
                 r#type: kind.to_owned(),
-                identifiers: self.identifiers.clone(),
+                identifiers: self.opt_out.identifiers.clone(),
                 data: data.to_string().into(),
                 ..v1::Signal::default()
-            }));
+            }];
         };
         let details = json!({ "complaint": self.is_complaint, "error": data["error"], "version": email.version });
         let mut signals = vec![v1::Signal {
@@ -315,7 +395,7 @@ impl Report {
             source: FEEDBACK_SOURCE.to_owned(),
             ..signal_about(&email, &key, FEEDBACK, details)
         }];
-        if self.raises_signal && is_customer_email(&email) {
+        if self.opt_out.raises_signal && is_customer_email(&email) {
             signals.push(signal_about(&email, &key, kind, data));
         }
         signals
@@ -329,7 +409,7 @@ impl Report {
         is_patient: bool,
     ) -> Result<(), Status> {
         let emails = self.emails(api, workspace, is_patient).await?;
-        if emails.is_empty() && !self.is_about_staff(api, workspace) {
+        if emails.is_empty() && self.is_news(api, workspace).await? {
             return self.send(api, workspace, None).await;
         }
         for email in emails {

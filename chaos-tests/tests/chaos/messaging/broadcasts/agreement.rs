@@ -1,5 +1,6 @@
 //! Everything that reports on a broadcast agrees with the relay's own log. `SOJOURN_SEED` chooses other customers.
 
+mod feedback;
 mod world;
 
 use super::{SEND, address, run, sent, set};

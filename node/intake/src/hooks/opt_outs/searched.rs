@@ -22,7 +22,7 @@ pub(super) type Key = (String, u128);
 pub(super) fn key(hook: &CatalogHook, opt_out: &OptOut) -> Key {
     let who = (&opt_out.identifiers, &opt_out.address, opt_out.channel);
     let what = (opt_out.reason, opt_out.is_in_signal, opt_out.fingerprint);
-    let hash = xxh3_128(format!("{:?}", (&hook.name, who, what)).as_bytes());
+    let hash = xxh3_128(format!("{:?}", (&hook.name, who, what, &opt_out.message_ids)).as_bytes());
     (hook.workspace.clone(), hash)
 }
 
@@ -31,6 +31,8 @@ struct Entry {
     time: Option<i64>,
     /// The keys of the customers who were found, once the search has finished.
     found: Option<Vec<Identifier>>,
+    /// Whether this bounce or complaint has reached the message records.
+    is_reported: bool,
 }
 
 impl Entry {
@@ -88,7 +90,14 @@ impl Searched {
         let (key, mut all) = (key(hook, opt_out), self.0.lock());
         if all.get(&key).is_none() {
             let time = opt_out.time;
-            all.put(key, Entry { time, found: None });
+            all.put(
+                key,
+                Entry {
+                    time,
+                    found: None,
+                    is_reported: false,
+                },
+            );
         }
     }
 
@@ -101,6 +110,21 @@ impl Searched {
     pub(super) fn found(&self, hook: &CatalogHook, opt_out: &OptOut) -> Option<Vec<Identifier>> {
         let key = key(hook, opt_out);
         self.0.lock().get(&key)?.found.clone()
+    }
+
+    pub(in crate::hooks) fn is_reported(&self, hook: &CatalogHook, opt_out: &OptOut) -> bool {
+        let key = key(hook, opt_out);
+        self.0
+            .lock()
+            .get(&key)
+            .is_some_and(|entry| entry.is_reported)
+    }
+
+    pub(in crate::hooks) fn set_reported(&self, hook: &CatalogHook, opt_out: &OptOut) {
+        let (key, mut all) = (key(hook, opt_out), self.0.lock());
+        if let Some(entry) = all.both.iter_mut().find_map(|one| one.get_mut(&key)) {
+            entry.is_reported = true;
+        }
     }
 
     /// The count to read before a search, and to pass to [`Searched::finish`].

@@ -170,6 +170,12 @@ impl World {
 
     /// Has a provider report on an address. `keys` are added to its hook's document.
     pub async fn report(&self, keys: &str, n: usize, why: &str) -> Result<()> {
+        self.post(keys, json!({ "to": address(n), "why": why }))
+            .await
+    }
+
+    /// Delivers an event twice, each time until it is acknowledged.
+    pub async fn post(&self, keys: &str, event: Value) -> Result<()> {
         let file = self.shop.server.scratch().join("hook.yaml");
         std::fs::write(&file, format!("{HOOK}{keys}"))?;
         let output = run(
@@ -184,9 +190,14 @@ impl World {
             .context("a URL")?
             .1;
         let url = format!("http://{}/hooks/{path}", self.shop.server.http_address());
-        let body = json!({ "to": address(n), "why": why }).to_string();
+        let body = event.to_string();
         for _ in 0..2 {
-            let answer = http::post(&url, &[("content-type", "application/json")], &body).await?;
+            let answer = until("the hook is ready", WITHIN, async || {
+                let answer =
+                    http::post(&url, &[("content-type", "application/json")], &body).await?;
+                Ok((answer.status != 503).then_some(answer))
+            })
+            .await?;
             ensure!(answer.status < 300, "{}", answer.body);
         }
         Ok(())
