@@ -115,7 +115,8 @@ impl Forecast<'_> {
     }
 
     /// Predicts each of a journey's messages to the customer. Those that a new execution, `started`, has pending get the full
-    /// check. Later ones have no time or text yet, so caps and missing values do not count against them.
+    /// check. Later ones have no time or text yet, so caps and missing values do not count against them. Messages on the
+    /// branches that it has not taken are left out.
     ///
     /// # Errors
     /// The customer's history cannot be read.
@@ -124,7 +125,7 @@ impl Forecast<'_> {
         journey: &Compiled,
         started: Option<&Execution>,
     ) -> Result<Vec<Prediction>, ReadError> {
-        let mut all = Vec::new();
+        let (mut all, mut has_bypassed) = (Vec::new(), false);
         for defined in journey.actions() {
             let mut owed = started.iter().flat_map(|execution| &execution.owed);
             let action = owed.find(|owed| owed.action.place == defined.place);
@@ -141,9 +142,19 @@ impl Forecast<'_> {
                             "a value in the message is missing or invalid",
                         ))
                     }
+                    None if started.is_some_and(|e| !message::lies_ahead(journey, defined, e)) => {
+                        has_bypassed = true;
+                        continue;
+                    }
                     None => self.later(defined).map(|()| self.at),
                 });
             }
+        }
+        if all.is_empty() && has_bypassed {
+            all.push(Err(Refusal::new(
+                "no_message",
+                "their branch of the journey has no message",
+            )));
         }
         Ok(all)
     }

@@ -8,6 +8,7 @@ use crate::compiled::{Action, Compiled, Stage};
 use crate::customer::Customer;
 use crate::execution::{Execution, Status};
 use crate::linking::MERGED;
+use crate::lint::flow::{next, reachable};
 use crate::migration::stage_named;
 use crate::place::{Part, Place};
 use crate::plan::JourneyState;
@@ -68,6 +69,21 @@ pub enum Standing {
 /// The action at a place.
 pub fn action_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Action> {
     compiled.actions().find(|action| action.place == place)
+}
+
+/// Whether an execution can still come to an action, whichever way its future conditions turn out.
+pub fn lies_ahead(compiled: &Compiled, action: &Action, execution: &Execution) -> bool {
+    let Place { stage, part, .. } = Place::parse(&action.place);
+    let number = |name: &str| compiled.by_name.get(name).copied();
+    match stage.and_then(number).zip(number(&execution.visit.stage)) {
+        _ if execution.is_ended() => false,
+        Some((there, here)) if there != here || part == Part::Enter => {
+            let deadlines = compiled.deadlines.iter().filter_map(|deadline| deadline.to);
+            let open = next(&compiled.stages[here]).chain(deadlines).collect();
+            reachable(compiled, open, |stage| next(stage).collect())[there]
+        }
+        _ => true,
+    }
 }
 
 /// Whether an email goes to staff rather than to the customer.

@@ -23,7 +23,7 @@ pub(crate) fn next(stage: &Stage) -> impl Iterator<Item = usize> {
 }
 
 /// For each stage, whether it is in `open` or can be reached from there by following `step`.
-pub(super) fn reachable(
+pub(crate) fn reachable(
     compiled: &Compiled,
     mut open: Vec<usize>,
     step: fn(&Stage) -> Vec<usize>,

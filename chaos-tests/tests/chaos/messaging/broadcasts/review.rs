@@ -400,3 +400,38 @@ async fn a_shared_address_gets_no_copy_from_a_waiting_email_or_a_follow_up() -> 
     ensure!(got == addresses([0, 4, 5]), "{got:?}");
     Ok(())
 }
+
+const BRANCHES: &str = r#"
+journey: upsell
+entry: [{ on: crm.invited }]
+stages:
+  - stage: sorted
+    transitions:
+      - { to: waiting, when: customer.seats == 1 }
+      - { to: watched, when: customer.seats == 2 }
+      - { to: ignored, when: customer.seats == 3 }
+  - { stage: waiting, transitions: [{ to: offered, after: 1d }] }
+  - { stage: watched, transitions: [{ to: ignored, after: 1d }] }
+  - { stage: offered, end: done, enter: [{ email: { to: "{{ customer.email }}", template: news } }] }
+  - { stage: ignored, end: lost }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_enrolments_review_follows_the_branch_that_each_member_takes() -> Result<()> {
+    let (shop, cli) = shop(setup(), 3).await?;
+    publish(&shop.client, BRANCHES).await?;
+    for n in 0..3 {
+        set(
+            &shop.client,
+            &format!("email=c{n}@example.org"),
+            json!({ "seats": n + 1 }),
+        )
+        .await?;
+    }
+    let review = cli.json(&words("audience enrol pro upsell")).await?;
+    ensure!(
+        review["reached"] == 3 && by_code(&review["notes"]) == json!({ "no_message": 2 }),
+        "{review}"
+    );
+    Ok(())
+}
