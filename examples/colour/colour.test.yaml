@@ -51,6 +51,7 @@ tests:
         attributes: { name: Cy }
       - after: 1d
         signal: email.opened
+        data: { journey: loan }
         expect: { receipt: unmatched, stage: applied }
       - after: 8d
         expect: { stage: applied, actions: [email, email, email] }

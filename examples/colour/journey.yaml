@@ -34,6 +34,7 @@ stages:
         do: [{ webhook: { to: scoring, body: { id: "{{ customer.id }}" } } }]
       - to: nudged
         absent: email.opened                             # did not happen within
+        where: signal.data.journey == "loan"
         within: 3d
   - stage: nudged
     transitions:

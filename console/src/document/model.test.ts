@@ -33,7 +33,7 @@ test("the colour example as people see it", () => {
       "documents_submitted",
       'docs.file.uploaded or desk.ticket.closed, if signal.data.kind == "kyc", if customer.country in ["NL", "BE"]',
     ],
-    [2, "time", "nudged", "no email.opened within 3d"],
+    [2, "time", "nudged", 'no email.opened within 3d, if signal.data.journey == "loan"'],
     [3, "time", "abandoned", "after 14d"],
   ]);
   expect(loan.stages[0]?.ways[2]?.path).toEqual(["stages", 0, "deadline", 1]);

@@ -98,7 +98,7 @@ fn a_trial_says_what_can_come_next() {
         [
             r#"docs.file.uploaded {"kind":"kyc"} of {"country":"NL"} documents_submitted"#,
             r#"desk.ticket.closed {"kind":"kyc"} of {"country":"NL"} documents_submitted"#,
-            "email.opened {} ",
+            r#"email.opened {"journey":"loan"} "#,
             "crm.lead.deleted {} ends",
         ]
     );

@@ -70,7 +70,7 @@ test("precedence, within transitions and within deadlines", () => {
   const applied = stage(colour, "applied");
   const [first, second, third] = applied.ways as [Way, Way, Way];
   const after = apply(colour, reorder(colour, applied, second, -1).changes);
-  expect(ways(after, "applied")[0]).toBe("1 no email.opened within 3d > nudged");
+  expect(ways(after, "applied")[0]).toBe('1 no email.opened within 3d, if signal.data.journey == "loan" > nudged');
   expect(reorder(colour, applied, first, -1).changes).toEqual([]);
   expect(reorder(colour, applied, third, -1).changes).toEqual([]);
 });

@@ -48,6 +48,16 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
                     [&way.where_, &way.when],
                     way.trigger.filters(),
                 );
+            } else if let Trigger::Absent { kind, after, .. } = &way.trigger
+                && after.iter().all(|first| first.starts_with("email."))
+            {
+                // The filter also applies to `after`, and would shut out any other signal there.
+                check(
+                    &written.place,
+                    std::slice::from_ref(kind),
+                    [&way.where_, &None],
+                    &[],
+                );
             }
         }
     }

@@ -423,6 +423,12 @@ fn a_wait_for_a_click_should_name_its_email() {
         ("on: email.clicked", true),
         ("on: [a.c, email.opened]", true),
         ("sequence: [email.opened, a.c]", true),
+        ("absent: email.opened, within: 3d", true),
+        ("absent: email.clicked, after: a.c, within: 3d", false),
+        (
+            "absent: email.opened, within: 3d, where: signal.data.journey == 'j'",
+            false,
+        ),
         (
             "on: email.clicked, where: signal.data.seconds_since_sent > 10",
             true,
