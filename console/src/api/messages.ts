@@ -16,11 +16,11 @@ export interface MessageQuery {
   only?: MessageStatus;
 }
 
-export const listMessages = (query: MessageQuery, most: number, from = "", signal?: AbortSignal) =>
+export const listMessages = (query: MessageQuery, most: number, from = "", signal?: AbortSignal, size = most) =>
   collect<MessageRecord>(
     most,
     async (pageToken) => {
-      const request = { ...query, pageToken, pageSize: Math.min(1_000, most) };
+      const request = { ...query, pageToken, pageSize: Math.min(1_000, size) };
       const page = await call(Customers.method.listMessages, request, signal);
       return { items: page.messages, next: page.nextPageToken };
     },
@@ -35,7 +35,10 @@ export const useMessages = (query: MessageQuery, from: string, pageSize: number,
   useAnswer(
     ["messages", JSON.stringify(query), from],
     async (signal) => {
-      const { items, next } = await listMessages(query, pageSize, from, signal);
+      const { items, next: token } = await listMessages(query, pageSize, from, signal);
+      // All the remaining pages of a broadcast's recipients may be empty.
+      const rest = token && query.broadcast ? await listMessages(query, 1, token, signal, pageSize) : undefined;
+      const next = rest?.items.length === 0 ? "" : token;
       return { from, next, items: items.map((one) => Object.assign(one, { result: statusTitle(one.status) })) };
     },
     { every, keep: 2 },

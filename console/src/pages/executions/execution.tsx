@@ -95,6 +95,7 @@ export default function ExecutionPage({ place }: { place: Extract<WorkspaceRoute
       <div className={style.two}>
         <TimelineView
           workspace={workspace}
+          customer={customer && { name: customer.name, value: customer.value }}
           read={timeline}
           versions={versions}
           kind={kinds}

@@ -239,7 +239,7 @@ function Folded({ run, ...display }: { run: Run } & Display) {
 
 interface Props {
   workspace: string;
-  /** Set for a customer's timeline. */
+  /** The customer whose message records complete the lines about emails. */
   customer?: Identifier;
   read: TimelineRead;
   /** The versions of the journeys that it tells of, as far as they are known. */
