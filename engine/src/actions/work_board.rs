@@ -6,6 +6,7 @@
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::customer::CustomerState;
 use parking_lot::Mutex;
+use serde::{Deserialize, Deserializer};
 use sojourn_journey::action_kind::{ActionKind, Destination};
 use sojourn_journey::execution::{Execution, Owed};
 use sojourn_journey::identifier::{ExecutionId, Origin};
@@ -37,6 +38,27 @@ pub struct WorkItem {
     pub kind: ActionKind,
     /// The name of the call, or of the queue.
     pub to: String,
+    /// A task's times, so that a list can be sorted without reading its customers.
+    pub times: TaskTimes,
+}
+
+/// When a task was opened and when it is due.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default)]
+pub struct TaskTimes {
+    /// When it was opened.
+    #[serde(deserialize_with = "time")]
+    pub opened: Option<i64>,
+    /// When it is due.
+    #[serde(deserialize_with = "time")]
+    pub due: Option<i64>,
+}
+
+fn time<'de, D: Deserializer<'de>>(field: D) -> Result<Option<i64>, D::Error> {
+    let value = serde_json::Value::deserialize(field)?;
+    Ok(value
+        .as_str()
+        .and_then(|text| Some(Time::parse(text).ok()?.0)))
 }
 
 impl WorkItem {
@@ -51,6 +73,10 @@ impl WorkItem {
             in_row: owed.attempts.saturating_sub(owed.before).saturating_add(1),
             kind: owed.action.kind,
             to: owed.action.to.clone(),
+            times: match owed.action.kind.goes_to(Destination::Person) {
+                true => serde_json::from_slice(&owed.action.body).unwrap_or_default(),
+                false => TaskTimes::default(),
+            },
         }
     }
 
@@ -363,6 +389,7 @@ mod tests {
             in_row: attempt,
             kind,
             to: "score".into(),
+            times: TaskTimes::default(),
         }
     }
 

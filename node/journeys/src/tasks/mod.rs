@@ -7,6 +7,7 @@ pub(crate) use register::register;
 
 use crate::executions::commands::Order;
 use crate::executions::{ExecutionsService, reading};
+use parking_lot::Mutex;
 use sojourn_engine::actions::work_board::WorkItem;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::owner::Shard;
@@ -20,6 +21,7 @@ use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::service;
 use sojourn_proto::{rpc, v1};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use tonic::Status;
 
@@ -54,10 +56,6 @@ fn to_proto(item: &WorkItem, (owed, state): (Owed, Arc<Execution>)) -> v1::Task 
         Ok(Value::Map(body)) => body,
         Ok(_) | Err(_) => Default::default(),
     };
-    let time = |key: &str| match body.get(key)? {
-        Value::String(text) => sojourn_journey::time::Time::parse(text).ok().map(|t| t.0),
-        _ => None,
-    };
     let execution = item.execution().to_string();
     v1::Task {
         id: format!("{execution}.{}", item.number),
@@ -66,8 +64,8 @@ fn to_proto(item: &WorkItem, (owed, state): (Owed, Arc<Execution>)) -> v1::Task 
         customer: Some(identifier_to(&item.customer.key)),
         journey: item.key.journey.clone(),
         execution,
-        opened: time("opened").unwrap_or_default(),
-        due: time("due"),
+        opened: item.times.opened.unwrap_or_default(),
+        due: item.times.due,
         claimed_by: owed.claimed.unwrap_or_default(),
         data: owed.action.body.into(),
         outcomes,
@@ -76,7 +74,46 @@ fn to_proto(item: &WorkItem, (owed, state): (Owed, Arc<Execution>)) -> v1::Task 
     }
 }
 
-/// Those that are due first, then the oldest.
+/// The due and opening times of a task, as [`first`] compares them.
+type Rank = (i64, i64);
+
+/// Reads a shard's tasks in order, until they can no longer be on the page. `best` has the ranks and IDs of the first
+/// tasks that this node has found in any shard: one more than a page, to show that there are more.
+fn of_shard(
+    shard: &Shard,
+    space: &str,
+    request: &v1::ListTasksRequest,
+    best: &Mutex<BTreeSet<(Rank, String)>>,
+) -> Vec<v1::Task> {
+    let rank = |item: &WorkItem| {
+        (
+            item.times.due.unwrap_or(i64::MAX),
+            item.times.opened.unwrap_or_default(),
+        )
+    };
+    let (mut items, mut tasks) = (shard.work.tasks(space), Vec::new());
+    items.retain(|item| request.queue.is_empty() || item.to == request.queue);
+    items.sort_by_cached_key(rank);
+    let (who, mut best) = (&request.claimed_by, best.lock());
+    for item in &items {
+        if best.len() > most(request) && best.last().is_some_and(|last| last.0 < rank(item)) {
+            break;
+        }
+        if let Some(found) = open(shard, item)
+            && (who.is_empty() || found.0.claimed.as_ref() == Some(who))
+        {
+            let task = to_proto(item, found);
+            best.insert((rank(item), task.id.clone()));
+            tasks.push(task);
+        }
+        if best.len() > most(request) + 1 {
+            best.pop_last();
+        }
+    }
+    tasks
+}
+
+/// Keeps the tasks that are due first, and then the oldest. Returns whether there were more.
 fn first(tasks: &mut Vec<v1::Task>, most: usize) -> bool {
     tasks.sort_by_cached_key(|task| {
         let due = task.due.unwrap_or(i64::MAX);
@@ -134,18 +171,11 @@ impl TasksService {
         request: v1::ListTasksRequest,
     ) -> Result<v1::ListTasksResponse, Status> {
         let space = workspace(&request.workspace)?.to_owned();
-        let most = most(&request);
+        let (most, best) = (most(&request), Arc::new(Mutex::default()));
         let here = |shard: Arc<Shard>, _| {
-            let (space, request) = (space.clone(), request.clone());
+            let (space, request, best) = (space.clone(), request.clone(), Arc::clone(&best));
             reading(move || {
-                let items = shard.work.tasks(&space);
-                let queue = |item: &&WorkItem| request.queue.is_empty() || item.to == request.queue;
-                let open = items.iter().filter(queue);
-                let open = open.filter_map(|item| Some(to_proto(item, self::open(&shard, item)?)));
-                let who = &request.claimed_by;
-                let mut tasks = open
-                    .filter(|task| who.is_empty() || task.claimed_by == *who)
-                    .collect();
+                let mut tasks = of_shard(&shard, &space, &request, &best);
                 let more = first(&mut tasks, most);
                 Ok(v1::ListTasksResponse {
                     tasks,
