@@ -20,6 +20,8 @@ export interface Known {
   identifiers: readonly string[];
   /** Customers with an identifier that begins so. */
   customers: readonly { name: string; value: string; inside: number }[];
+  /** Whether the server could not search all customers, for example just after a restart. */
+  incomplete?: boolean;
 }
 
 const pages: readonly (readonly [words: string, to: Route, icon: IconName])[] = [
@@ -124,5 +126,11 @@ export function find(typed: string, known: Known): Found[] {
   }
   for (const [words, to, icon] of pages) if (has(words)) found.push({ to, words, kind: "page", icon });
   if (!surely) found.push(...customers);
-  return found.slice(0, 12);
+  const everyone: Found = {
+    to: { page: "customers", search: text },
+    words: "Search all customers",
+    kind: "these results are incomplete",
+    icon: "search",
+  };
+  return [...found.slice(0, 12), ...(known.incomplete ? [everyone] : [])];
 }

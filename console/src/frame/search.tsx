@@ -8,9 +8,11 @@ import type { Found } from "./find";
 import style from "./search.module.css";
 
 const loadFind = () => import("./find");
+const customerLimit = 8;
 
 function useKnown(workspace: string, text: string, wanted: boolean) {
-  const begun = useFound(workspace, wanted ? text : "").data?.customers ?? [];
+  const result = useFound(workspace, wanted ? text : "", customerLimit).data;
+  const begun = result?.customers ?? [];
   const views = useViews(workspace);
   const once = { every: false, when: wanted } as const;
   const journeys = useRead(Journeys.method.list, { workspace }, once).data?.journeys;
@@ -25,6 +27,7 @@ function useKnown(workspace: string, text: string, wanted: boolean) {
       const identifier = matching(customer, text);
       return identifier ? [{ name: identifier.name, value: identifier.value, inside: customer.inside }] : [];
     }),
+    incomplete: !!result && (result.missingShards.length > 0 || (result.more && begun.length < customerLimit)),
     journeys: journeys ?? [],
     views: views.map((view) => ({ name: view.name, to: placeOf(workspace, view) })),
     stages: versions.flatMap((version) =>
