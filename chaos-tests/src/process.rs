@@ -468,6 +468,26 @@ impl Server {
             .sum())
     }
 
+    /// Reads a metric that has no labels.
+    pub async fn gauge(&self, name: &str) -> Result<u64> {
+        let (_, metrics) = self.http("/metrics").await?;
+        let value = metrics
+            .lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+        Ok(value
+            .with_context(|| format!("there is no metric {name}"))?
+            .parse()?)
+    }
+
+    /// Waits until at most this many customers are still in memory.
+    pub async fn evicts_all_but(&self, active: u64) -> Result<()> {
+        until("the eviction", Duration::from_secs(120), async || {
+            let evicted = self.gauge("sojourn_customers_evicted").await?;
+            Ok((evicted + active >= self.gauge("sojourn_customers").await?).then_some(()))
+        })
+        .await
+    }
+
     /// Whether the process still runs.
     pub fn lives(&mut self) -> bool {
         self.running

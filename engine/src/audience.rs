@@ -6,12 +6,12 @@
 use crate::past::Reading;
 use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
-use crate::shard::read::{self, ReadError};
-use sojourn_journey::audience::{Audiences, Key};
+use crate::shard::read::ReadError;
+use crate::shard::scan::{self, Detail};
+use sojourn_journey::audience::{Audiences, Fill, Key};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::time::Time;
 use std::collections::BTreeMap;
-use std::ops::Bound;
 
 /// One shard's share of a workspace's audiences.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -97,21 +97,17 @@ pub(crate) fn scan_records(
     buckets: usize,
     visit: &mut dyn FnMut(u64, &CustomerState) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, ReadError> {
-    let hashes: Vec<u64> = {
-        let state = context.state.lock();
-        let page = state.buckets.iter_from(Bound::Included(from));
-        let page = page.take(buckets.saturating_add(1));
-        page.map(|(hash, _)| *hash).collect()
-    };
-    for hash in hashes.iter().take(buckets) {
-        let (bucket, _) = read::bucket(context, *hash)?;
+    let (_, next) = scan::slots(context, from..=u64::MAX, buckets);
+    let last = next.map_or(u64::MAX, |next| next.saturating_sub(1));
+    for found in scan::buckets(context, from..=last, Detail::Whole) {
+        let (hash, bucket) = found?;
         for record in bucket.iter() {
             if !record.is_tombstone() {
-                visit(*hash, record)?;
+                visit(hash, record)?;
             }
         }
     }
-    Ok(hashes.get(buckets).copied())
+    Ok(next)
 }
 
 /// A committed record's customer as it would be after catching up with `audiences`. Stores nothing, and blocks.
@@ -126,10 +122,23 @@ pub fn caught_up(
     now: Time,
 ) -> Result<Customer, ReadError> {
     let mut customer = Customer::clone(&record.customer);
+    audiences.catch_up(&mut customer, fill(context, audiences, hash, record)?, now);
+    Ok(customer)
+}
+
+/// Reads the history that a committed record needs to catch up with `audiences`. Blocks.
+///
+/// # Errors
+/// The customer's history cannot be read.
+pub fn fill(
+    context: &ShardContext,
+    audiences: &Audiences,
+    hash: u64,
+    record: &CustomerState,
+) -> Result<Fill, ReadError> {
     let mut reading = Reading::for_audiences(context, audiences, record);
-    if !audiences.is_empty() && !audiences.is_current(&customer) {
+    if !audiences.is_empty() && !audiences.is_current(&record.customer) {
         reading.read_all(context, hash, record)?;
     }
-    audiences.catch_up(&mut customer, reading.into_fill(context, record), now);
-    Ok(customer)
+    Ok(reading.into_fill(context, record))
 }

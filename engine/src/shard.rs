@@ -15,6 +15,7 @@ pub(crate) use leader::settle_ways;
 pub use leader::{confirm, context, lag, outlet, pace, pending, proposer};
 pub use queries::{
     census, filter, indexes, journal, read, read_backfill, read_links, read_stages, read_visits,
+    scan,
 };
 pub(crate) use queries::{read_pages, remembered};
 use replica::verify_history;

@@ -55,6 +55,21 @@ pub fn field(message: &[u8], number: u32) -> Result<Field<'_>, Unreadable> {
     }))
 }
 
+/// Copies a message without some fields, so that decoding it costs less. A malformed rest is left for the decoder to report.
+pub(crate) fn without(mut message: &[u8], numbers: &[u32]) -> bytes::Bytes {
+    let (mut kept, mut rest) = (Vec::with_capacity(message.len()), message);
+    while !numbers.is_empty()
+        && let Some(field) = take_field(&mut rest)
+    {
+        if !numbers.contains(&field.number) {
+            kept.extend_from_slice(&message[..message.len() - rest.len()]);
+        }
+        message = rest;
+    }
+    kept.extend_from_slice(message);
+    kept.into()
+}
+
 #[inline]
 fn take_field<'a>(from: &mut &'a [u8]) -> Option<Field<'a>> {
     let key = take_varint(from)?;

@@ -8,6 +8,7 @@ use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
 use crate::shard::decision::Decision;
 use crate::shard::read::{self, ReadError};
+use crate::wire;
 use prost::Message;
 use sojourn_journey::audience::notice_of;
 use sojourn_journey::feature::Feature;
@@ -18,6 +19,8 @@ use sojourn_proto::stored::{PastPage, PastRequest, PastSignal, cause::Cause};
 const PAGE_BYTES: usize = 256 << 10;
 /// The same for the number of decisions that it reads, which bounds the time of a request.
 const PAGE_DECISIONS: usize = 4_096;
+/// The fields `change`, `parts`, `returned` and `counted` of `stored::Decision`, which say nothing about its signal.
+const EFFECTS: &[u32] = &[8, 9, 14, 40];
 
 /// Reads a page of a committed record's signals. Blocks.
 pub(crate) fn read(
@@ -132,7 +135,8 @@ fn from_history(
     // A message may have been created on an earlier page.
     let start = if follower.is_some() { 0 } else { from };
     let mut outcome = Ok(());
-    decisions(context, hash, record, start, |index, decision| {
+    let skipped = if follower.is_some() { &[] } else { EFFECTS };
+    decisions(context, hash, record, start, skipped, |index, decision| {
         if index > previous && (bytes >= PAGE_BYTES || count >= PAGE_DECISIONS) {
             page.next = Some(index);
             return false;
@@ -201,10 +205,11 @@ pub(crate) fn decisions(
     hash: u64,
     record: &CustomerState,
     from: u64,
+    skipped: &[u32],
     mut visit: impl FnMut(u64, Decision) -> bool,
 ) -> Result<(), ReadError> {
     read::records_while(context, hash, from.max(record.first_index), |stored| {
-        let decision = Decision::decode(&stored.bytes)?;
+        let decision = Decision::decode(&wire::without(&stored.bytes, skipped))?;
         let is_last = Some(decision.id) == record.last;
         let is_ours =
             decision.workspace == record.workspace && decision.customer == record.customer.key;

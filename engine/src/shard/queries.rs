@@ -11,3 +11,4 @@ pub(crate) mod read_pages;
 pub mod read_stages;
 pub mod read_visits;
 pub(crate) mod remembered;
+pub mod scan;

@@ -15,6 +15,7 @@ pub mod linking;
 mod migrations;
 mod position;
 pub mod tasks;
+mod walk;
 mod workers;
 
 use sojourn_node_runtime::registry::Registry;
@@ -27,6 +28,7 @@ pub fn register(registry: &mut Registry<'_>) {
     broadcasts::register(registry, &batches);
     customers::register(registry, &batches);
     executions::register(registry);
+    index::job::register(registry);
     journeys::register(registry);
     linking::register(registry);
     tasks::register(registry);

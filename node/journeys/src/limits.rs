@@ -4,8 +4,6 @@ pub use sojourn_node_runtime::limits::*;
 
 /// Watches that other nodes have forwarded to this one. Each covers one shard.
 pub const WATCHES_HANDED: usize = 8_192;
-/// How long an index of executions or customers is kept after its last query.
-pub const INDEX_IDLE: std::time::Duration = std::time::Duration::from_secs(600);
 /// Drafts in a workspace.
 pub const DRAFTS: usize = 1_000;
 /// Bytes of all drafts in all workspaces: every node has them in memory.

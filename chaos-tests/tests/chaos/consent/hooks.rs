@@ -394,11 +394,7 @@ async fn an_opt_out_by_id_finds_an_evicted_customer_among_similar_ids() -> Resul
     };
     join("zoe@example.org".into(), "7".into()).await?;
     ensure!(!is_unsubscribed(client, "email", "zoe@example.org").await?);
-    until("the eviction", Duration::from_secs(90), async || {
-        let found = client.find_customers("zoe@", 1).await?;
-        Ok(found.customers.is_empty().then_some(()))
-    })
-    .await?;
+    server.evicts_all_but(0).await?;
     try_join_all((0..120).map(|n| join(format!("a{n}@example.org"), format!("7{n}")))).await?;
 
     let file = server.scratch().join("hook.yaml");

@@ -55,7 +55,7 @@ async fn view(client: &Client, filter: ExecutionFilter) -> Result<(Vec<String>, 
     Ok((stages.collect(), ids.collect()))
 }
 
-/// Compares both indexes of executions with a scan, and returns the counts of all executions by stage.
+/// Compares the index of executions with a scan, and returns the counts of all executions by stage.
 async fn stages(client: &Client) -> Result<String> {
     let mut counts = Vec::new();
     for statuses in [vec![Status::Active as i32, Status::Held as i32], Vec::new()] {
@@ -136,6 +136,7 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
     let opened = stream::iter(0..CUSTOMERS).map(async |number| {
         // The second customer's text is too long for the index.
         let notes = "x".repeat(if number == 1 { 3_000 } else { 1 });
+        let notes = format!("{notes} <Buyer{number}@example.org>");
         let attributes =
             json!({ "city": if number < 10 { "Malmö" } else { "Lund" }, "notes": notes });
         let opened = signal("sale.opened", &customer(&format!("c{number}")), "1");
@@ -146,6 +147,8 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
     ensure!(searches(client).await? == [560, 10, 550, 0, 11]);
     ensure!(listed(client, "malmo").await? == "c0 c1 c2 c3 c4 c5 c6 c7 c8 c9");
     ensure!(listed(client, "xx").await? == "c1");
+    ensure!(listed(client, "buyer1@example.org xx").await? == "c1");
+    ensure!(listed(client, "buyer20@example.org").await? == "c20");
     ensure!(keys(client, "c").await? == "c0 c1 c10 …");
     ensure!(keys(client, "C55").await? == "c55 c550 c551 …");
     ensure!(keys(client, "id=c559").await? == "c559" && keys(client, "id").await?.is_empty());
@@ -177,11 +180,9 @@ async fn indexes_follow_moves_merges_erasures_and_evictions() -> Result<()> {
         Ok((count_customers(client, "").await? == 560).then_some(()))
     })
     .await?;
-    // The search box leaves out evicted customers, and everything else includes them.
-    until("the eviction", WHOLE, async || {
-        Ok(keys(client, "c559").await?.is_empty().then_some(()))
-    })
-    .await?;
+    ensure!(keys(client, "c2").await? == "c20 c200 c201 …");
+    server.evicts_all_but(559).await?;
+    ensure!(keys(client, "c559").await? == "c559");
     ensure!(stages(client).await? == "open 558 1, quoted 1 0, won 1 0");
     ensure!(searches(client).await? == [560, 10, 549, 0, 10]);
     Ok(())
@@ -199,5 +200,70 @@ async fn a_sorted_page_has_the_first_executions_of_all_shards() -> Result<()> {
     });
     let _: Vec<_> = opened.buffer_unordered(8).try_collect().await?;
     ensure!(stages(client).await? == "open 120 0");
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restart_indexes_evicted_customers_before_anyone_asks() -> Result<()> {
+    let setup = Setup {
+        shards: 2,
+        ..Setup::default()
+    };
+    let mut server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
+    let client = &server.client()?;
+    publish(client, SALE).await?;
+    for who in (0..12).map(|number| customer(&format!("c{number}"))) {
+        send(client, signal("sale.opened", &who, "1")).await?;
+        send(client, signal("sale.won", &who, "2")).await?;
+    }
+    server.evicts_all_but(0).await?;
+    server.stop().await?;
+    server.again().await?;
+    until("the indexes", WHOLE, async || {
+        Ok((server.gauge("sojourn_shards_indexed").await? == 2).then_some(()))
+    })
+    .await?;
+    let client = &server.client()?;
+    ensure!(keys(client, "c1").await? == "c1 c10 c11");
+    ensure!(count_customers(client, "").await? == 12);
+    ensure!(client.count(ExecutionFilter::default(), false).await?.count == 12);
+    Ok(())
+}
+
+const CALLS: &str = r#"
+journey: calls
+entry: [{ on: call.wanted }]
+stages:
+  - stage: open
+    transitions:
+      - { on: call.soon, do: [{ task: { to: sales, title: "{{ customer.id }}", due: 1d } }] }
+      - { on: call.later, do: [{ task: { to: sales, title: "{{ customer.id }}", due: 9d } }] }
+      - { on: call.any, do: [{ task: { to: sales, title: "{{ customer.id }}" } }] }
+      - { on: call.done, to: done }
+  - { stage: done, end: converted }
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_page_of_tasks_has_the_most_urgent_of_all_shards() -> Result<()> {
+    let server = Server::start(Setup::default()).await?;
+    let client = &server.client()?;
+    publish(client, CALLS).await?;
+    for number in 0..9 {
+        let who = customer(&format!("c{number}"));
+        let kind = ["call.any", "call.later", "call.soon"][number % 3];
+        send(client, signal("call.wanted", &who, "1")).await?;
+        send(client, signal(kind, &who, "2")).await?;
+    }
+    until("the tasks", WHOLE, async || {
+        Ok((client.tasks("", "", 0).await?.tasks.len() == 9).then_some(()))
+    })
+    .await?;
+    let expected = ["c2", "c5", "c8", "c1", "c4", "c7", "c0", "c3", "c6"];
+    for limit in 1..=9 {
+        let page = client.tasks("", "", limit as u32).await?;
+        let titles = Vec::from_iter(page.tasks.iter().map(|task| task.title.as_str()));
+        assert_eq!(titles, expected[..limit]);
+        assert_eq!(page.more, limit < 9);
+    }
     Ok(())
 }

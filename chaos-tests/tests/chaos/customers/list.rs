@@ -5,9 +5,7 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
-use sojourn_chaos_tests::wait::until;
 use sojourn_client::Client;
-use std::time::Duration;
 
 /// The keys of all matches, read in pages of seven.
 async fn search(client: &Client, words: &str) -> Result<Vec<String>> {
@@ -86,11 +84,7 @@ async fn a_customer_who_has_left_memory_is_found() -> Result<()> {
     let client = server.client()?;
     let synced = signal("crm.synced", &customer("ann"), "1");
     send(&client, synced.attributes(&json!({ "name": "Ann Lee" }))?).await?;
-    until("the eviction", Duration::from_secs(120), async || {
-        let in_memory = client.find_customers("ann", 0).await?.customers;
-        Ok(in_memory.is_empty().then_some(()))
-    })
-    .await?;
+    server.evicts_all_but(0).await?;
     ensure!(search(&client, "lee").await? == ["ann"]);
     Ok(())
 }

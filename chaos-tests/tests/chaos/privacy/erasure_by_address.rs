@@ -123,11 +123,7 @@ async fn an_address_finds_its_own_records_and_spares_other_people() -> Result<()
     for key in ["cart=1", "member=8"] {
         send(client, signal("shop.ordered", key, key).data(&data)?).await?;
     }
-    until("the callers are evicted", WHOLE, async || {
-        let found = client.find_customers("0031612345678", 1).await?;
-        Ok(found.customers.is_empty().then_some(()))
-    })
-    .await?;
+    shop.server.evicts_all_but(3).await?;
 
     for (identifier, expected) in MATCHES.lines().filter_map(|line| line.split_once('|')) {
         let found = erase(&shop, &format!("{identifier} --dry-run")).await?;

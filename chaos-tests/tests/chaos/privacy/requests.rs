@@ -157,11 +157,7 @@ async fn an_evicted_customer_is_erased_and_an_unreachable_backup_learns_of_it_la
     )
     .await?;
     send(&client, signal("shop.closed", "2", ADA)).await?;
-    until("she is evicted", WHOLE, async || {
-        let found = client.find_customers(WORDS[0], 1).await?;
-        Ok(found.customers.is_empty().then_some(()))
-    })
-    .await?;
+    server.evicts_all_but(0).await?;
     let (place, unmounted) = (
         server.scratch().join("backups"),
         server.scratch().join("unmounted"),

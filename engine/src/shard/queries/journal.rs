@@ -1,4 +1,4 @@
-//! Records which customers change, so that a report or an index reads only those again. A workspace has a journal only
+//! Records which customers change, so that a report reads only those again. A workspace has a journal only
 //! while it is being queried. Journals are not replicated, and no decision depends on them.
 
 use crate::limits::{JOURNAL_CHANGES, JOURNAL_IDLE};
@@ -19,31 +19,7 @@ pub(in crate::shard) struct Journal {
     read_at: Instant,
 }
 
-/// How far a reader has followed a journal.
-#[derive(Clone, Copy, Debug)]
-pub struct Cursor {
-    journal: u64,
-    seen: u64,
-}
-
 impl Journals {
-    /// Returns the end of a workspace's journal, and the hashes since an earlier end. Without them, the reader must
-    /// start again.
-    pub fn changes(
-        &mut self,
-        workspace: &str,
-        since: Option<Cursor>,
-    ) -> (Cursor, Option<Vec<u64>>) {
-        let journal = self.open(workspace);
-        let since = since.filter(|cursor| cursor.journal == journal.id);
-        let changed = since.and_then(|cursor| journal.after(cursor.seen));
-        let end = Cursor {
-            journal: journal.id,
-            seen: journal.end(),
-        };
-        (end, changed.map(Iterator::collect))
-    }
-
     /// Notes that a decision concerns a customer.
     pub fn record(&mut self, workspace: &str, hash: u64) {
         if let Some(journal) = self.0.get_mut(workspace) {

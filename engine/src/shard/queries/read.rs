@@ -6,9 +6,9 @@ use crate::convert::state::execution_from;
 use crate::convert::value::identifier_from;
 use crate::convert::{Unreadable, need};
 use crate::history::{Damaged, Record, RunKey, Store};
-use crate::shard::customer::{Bucket, CustomerState, chain_of, unpack};
+use crate::shard::customer::{Bucket, CustomerState, Slot, chain_of, unpack};
 use crate::shard::decision::Decision;
-use crate::shard::state::{Look, Shared};
+use crate::shard::state::Shared;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_journey::event::Event;
@@ -102,10 +102,17 @@ pub fn bucket(
 ) -> Result<(Arc<Bucket>, Option<Bytes>), ReadError> {
     // between the look and the read they may come back, and leave once more
     for _ in 0..3 {
-        let (chain, waiting) = match replica.state().lock().look(hash)? {
-            Look::Nobody => return Ok((Arc::default(), None)),
-            Look::Here(bucket) => return Ok((bucket, None)),
-            Look::Evicted { chain, waiting } => (chain, waiting),
+        let (slot, waiting) = {
+            let state = replica.state().lock();
+            (
+                state.buckets.get(&hash).cloned(),
+                state.waiting.evicted_of(hash),
+            )
+        };
+        let chain = match slot {
+            None => return Ok((Arc::default(), None)),
+            Some(Slot::Evicted(chain, _)) => chain,
+            Some(slot) => return Ok((slot.open()?.unwrap_or_default(), None)),
         };
         let packed = match waiting {
             Some(packed) => Some(Bytes::copy_from_slice(&packed)),

@@ -2,16 +2,14 @@
 
 use crate::linking::record::State;
 use crate::shard::customer::{CustomerState, customer_of};
-use crate::shard::read::{ReadError, Replica, bucket};
+use crate::shard::read::{ReadError, Replica};
+use crate::shard::scan::{self, Detail};
 use crate::shard::state::Look;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::identifier::customer_hash;
 use sojourn_journey::signal::Identifier;
-use std::ops::{Bound, ControlFlow};
+use std::ops::ControlFlow;
 use std::sync::Arc;
-
-/// The number of hashes to read under one lock.
-const BATCH: usize = 1_024;
 
 /// Whether the state in memory shows that an identifier leads to no other record.
 ///
@@ -56,30 +54,22 @@ pub fn each_customer(
 pub fn each_record(
     replica: &impl Replica,
     workspace: &str,
-    mut after: Option<u64>,
+    after: Option<u64>,
     is_late: impl Fn() -> bool,
     mut visit: impl FnMut(u64, &CustomerState) -> Result<ControlFlow<()>, ReadError>,
 ) -> Result<Option<u64>, ReadError> {
-    loop {
-        let hashes: Vec<u64> = {
-            let state = replica.state().lock();
-            let from = after.map_or(Bound::Unbounded, Bound::Excluded);
-            let slots = state.buckets.iter_from(from).take(BATCH);
-            slots.map(|(hash, _)| *hash).collect()
-        };
-        if hashes.is_empty() {
-            return Ok(None);
+    let Some(first) = after.map_or(Some(0), |hash| hash.checked_add(1)) else {
+        return Ok(None);
+    };
+    for found in scan::buckets(replica, first..=u64::MAX, Detail::Whole) {
+        let (hash, records) = found?;
+        let mut stop = is_late();
+        for record in records.iter().filter(|r| r.workspace == workspace) {
+            stop |= visit(hash, record)?.is_break();
         }
-        for hash in hashes {
-            let (records, _) = bucket(replica, hash)?;
-            let mut stop = is_late();
-            for record in records.iter().filter(|r| r.workspace == workspace) {
-                stop |= visit(hash, record)?.is_break();
-            }
-            after = Some(hash);
-            if stop {
-                return Ok(after);
-            }
+        if stop {
+            return Ok(Some(hash));
         }
     }
+    Ok(None)
 }

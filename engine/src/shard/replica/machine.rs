@@ -177,7 +177,6 @@ impl ShardMachine {
         let mut verdicts = Vec::with_capacity(entry.decisions.len());
         let mut rows = Vec::new();
         let mut applied = Vec::with_capacity(entry.decisions.len());
-        let mut erased_indexes = Vec::new();
         {
             let mut state = self.state.lock();
             for (sub, bytes) in entry.decisions.iter().enumerate() {
@@ -198,8 +197,8 @@ impl ShardMachine {
                     state.ignored += 1;
                     Verdict::Ignored
                 };
-                if decision.erasure().is_some() {
-                    erased_indexes.extend(state.indexes.take_personal());
+                if let Some(indexes) = &state.indexes {
+                    indexes.changed(decision.hash, decision.erasure().is_some());
                 }
                 if shard_changes::is_change(&state, &decision) {
                     self.consent_journal.lock().push(index, 1, decision.hash);
@@ -227,7 +226,6 @@ impl ShardMachine {
             let full = state.waiting.bytes() > crate::limits::HISTORY_WAITING_MAX;
             self.history_full.store(full, Ordering::Relaxed);
         }
-        drop(erased_indexes);
         audit::store(&self.history, Some(self.shard), &rows);
         if mine.is_some() {
             rows.iter().for_each(audit::log);

@@ -11,7 +11,7 @@ use crate::shard::buckets::Buckets;
 use crate::shard::census::Census;
 use crate::shard::customer::{Bucket, CustomerState, Slot, chain_of, customer_of, pack, unpack};
 use crate::shard::decision::Decision;
-use crate::shard::indexes::Indexes;
+use crate::shard::indexes::Observer;
 use crate::shard::journal::Journals;
 use crate::shard::traces::Traces;
 use parking_lot::Mutex;
@@ -53,10 +53,10 @@ pub struct ShardState {
     pub census: Census,
     /// What the traces of its customers share.
     pub traces: Traces,
-    /// Recent changes, for reports and indexes. Local to this replica.
+    /// Recent changes, for reports. Local to this replica.
     pub journals: Journals,
-    /// The indexes that queries have built. Local to this replica.
-    pub indexes: Indexes,
+    /// The indexes of executions and customers. Local to the owner.
+    pub indexes: Option<Arc<dyn Observer>>,
     /// Decisions ignored because they were decided on another state.
     pub ignored: u64,
     /// Customers.

@@ -174,21 +174,12 @@ impl Audiences {
     fn take_definitions(&self, customer: &mut Customer, fill: Fill, now: Time) {
         let record = customer.audiences.edit();
         let (position, changed_at) = (record.position, record.at);
-        let known_since = record.known_since.or(fill.known_since);
-        record.known_since = Some(known_since.unwrap_or(now));
         record.entries.retain(|e| self.by_key(e.key).is_some());
         // The period of a measure that is gone is unknown, so its gap may have closed at any time.
         let mut tallies = record.tallies.iter();
         let drops_gap = tallies.any(|t| t.gap.is_some() && !self.tracked.contains_key(&t.key));
         record.tallies.retain(|t| self.tracked.contains_key(&t.key));
-        for (measure, mut tally) in fill.tallies {
-            let old = record.tally_mut(tally.key);
-            // Only an upgrade fills a tally that the record has been keeping.
-            if !old.is_empty() || self.tracked[&tally.key].revision <= position {
-                measure.keep_lost(&mut tally, old, fill.earliest);
-            }
-            *old = tally;
-        }
+        self.take_fill(customer, fill, now);
         for saved in self.all() {
             let newest = self
                 .resumed
@@ -213,6 +204,22 @@ impl Audiences {
         self.dates.catch_up(customer, &mut dates, position);
         customer.audiences.edit().dates = dates;
         self.stamp(customer);
+    }
+
+    /// Adds the new tallies to a record without evaluating any audience, which is enough for a preview's verdict.
+    pub fn take_fill(&self, customer: &mut Customer, fill: Fill, now: Time) {
+        let record = customer.audiences.edit();
+        let position = record.position;
+        let known_since = record.known_since.or(fill.known_since);
+        record.known_since = Some(known_since.unwrap_or(now));
+        for (measure, mut tally) in fill.tallies {
+            let old = record.tally_mut(tally.key);
+            // Only an upgrade fills a tally that the record has been keeping.
+            if !old.is_empty() || self.tracked[&tally.key].revision <= position {
+                measure.keep_lost(&mut tally, old, fill.earliest);
+            }
+            *old = tally;
+        }
     }
 
     /// Makes the changes that were due by `now`, each as of its own time.

@@ -1,14 +1,15 @@
 //! Lists an audience's members.
 
 use super::membership::{consent_source, current, customer_to};
-use super::walk::{PAGE_BYTES, Walk, progress};
 use super::{AudiencesService, index, not_found};
 use crate::executions::list::page_of;
 use crate::executions::reading;
+use crate::walk::{PAGE_BYTES, Walk, progress};
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
+use sojourn_engine::shard::scan::Detail;
 use sojourn_journey::audience::{Audiences, Key};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::fields::workspace;
@@ -107,7 +108,7 @@ fn of_shard(
 ) -> Result<v1::ListAudienceMembersResponse, Status> {
     let (key, now) = (Key::of(&request.name), clock::wall());
     let (mut page, mut bytes) = (v1::ListAudienceMembersResponse::default(), 0);
-    let token = walk.visit(shard, &request.workspace, |hash, record| {
+    let token = walk.visit(shard, &request.workspace, Detail::Whole, |hash, record| {
         let customer = current(shard, index, hash, record, now)?;
         let Some(membership) = customer.audiences.get(key).filter(|m| m.member) else {
             return Ok(ControlFlow::Continue(()));

@@ -14,7 +14,6 @@ mod read;
 mod register;
 pub(crate) mod status;
 pub(crate) mod usage;
-mod walk;
 mod why;
 
 pub use lookup::revision_of;

@@ -2,14 +2,15 @@
 
 use super::definitions::{Unseen, parse};
 use super::membership::{consent_source, current, customer_to};
-use super::walk::{Walk, progress};
 use super::{AudiencesService, index};
 use crate::executions::reading;
 use crate::limits;
-use sojourn_engine::audience::caught_up;
+use crate::walk::{Walk, progress};
+use sojourn_engine::audience::{caught_up, fill};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
+use sojourn_engine::shard::scan::Detail;
 use sojourn_journey::audience::{Audience, Audiences, Departure, DepartureKind, Verdict};
 use sojourn_journey::reading::Rules;
 use sojourn_journey::time::Time;
@@ -150,18 +151,29 @@ impl Comparison {
                 kind: DepartureKind::Redefined,
             },
         );
-        let token = walk.visit(shard, &self.workspace, |hash, record| {
+        let reads_history = !self.audience.measures().is_empty();
+        let detail = match is_saved || reads_history {
+            true => Detail::Whole,
+            false => Detail::Profile,
+        };
+        let token = walk.visit(shard, &self.workspace, detail, |hash, record| {
             let was_member = is_saved && {
                 let before = current(shard, &self.before, hash, record, now)?;
                 before.audiences.is_member(key, now)
             };
-            let customer = caught_up(&shard.context, &self.after, hash, record, now)?;
+            let mut customer = record.customer.clone();
+            if reads_history {
+                let fill = fill(&shard.context, &self.after, hash, record)?;
+                self.after
+                    .take_fill(Arc::make_mut(&mut customer), fill, now);
+            }
             let verdict = self.audience.verdict(&customer, now);
             let is_member = verdict == Verdict::Member;
             page.customers += 1;
             page.members += u64::from(is_member);
             page.added += u64::from(is_member && !was_member);
             if was_member && !is_member {
+                let customer = caught_up(&shard.context, &self.after, hash, record, now)?;
                 let exits = record.executions.iter().filter_map(|e| {
                     departure.exit(view.version_of(&self.workspace, e)?, &customer, e, now)
                 });

@@ -1,12 +1,13 @@
-//! Finds the customers in memory by the start of an identifier, for the search box.
+//! Finds customers by the start of an identifier, for the search box.
 
-use super::texts::{self, TextBlock, Texts};
+use super::texts::{self, identifiers};
 use crate::executions::{reading, unreadable};
-use crate::index::{Block, Table};
+use crate::index::{Block, Indexes, Tables};
 use memchr::memmem::Finder;
 use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::history::stream_index::workspace_hash;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::read::ReadError;
+use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_journey::customer::Customer;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors;
@@ -22,12 +23,6 @@ use tonic::Status;
 /// The default and the largest number of customers in a response.
 const FOUND: usize = 20;
 const FOUND_MAX: usize = 100;
-
-const IDENTIFIERS: Texts = Texts {
-    name: "identifiers",
-    with_evicted: false,
-    text_of: |customer| Some(identifiers(customer)),
-};
 
 /// Searches every shard.
 pub(super) async fn find(
@@ -82,12 +77,13 @@ impl Wanted {
     }
 
     /// The hashes of the first matching customers by key, and whether there may be more.
-    fn first(&self, table: &Table<TextBlock>) -> (Vec<u64>, bool) {
+    fn first(&self, tables: &Tables) -> (Vec<u64>, bool) {
+        let workspace = workspace_hash(self.workspace.as_bytes());
         let needle = Finder::new(&self.prefix);
         // One more than the limit shows that there are more.
         let mut first = BinaryHeap::<(&str, u64)>::new();
-        for block in &table.blocks {
-            block.search(&needle, |row, text| {
+        for block in &tables.customers.blocks {
+            block.search(workspace, &needle, |row, text, _| {
                 let is_full = first.len() > self.limit;
                 let is_late = is_full && first.peek().is_some_and(|last| text > last.0);
                 if !is_late && self.matches(text) {
@@ -103,7 +99,7 @@ impl Wanted {
             first.pop();
         }
         let hashes = first.into_iter().map(|(_, hash)| hash).collect();
-        (hashes, has_more || table.unread.is_some())
+        (hashes, has_more || tables.unread().is_some())
     }
 
     /// Tests a text from [`identifiers`].
@@ -118,33 +114,19 @@ impl Wanted {
     }
 }
 
-/// The key, so that these texts sort as the results do, and then a line for each identifier. Identifiers have no control
-/// characters.
-fn identifiers(customer: &Customer) -> String {
-    let mut text = format!("{}\t{}", customer.key.value, customer.key.name);
-    for identifier in &customer.identifiers {
-        text.extend([
-            "\n",
-            &identifier.name,
-            "=",
-            &identifier.value.to_lowercase(),
-        ]);
-    }
-    text
-}
-
 fn of_shard(
     shard: &Shard,
     wanted: &Wanted,
     until: Instant,
 ) -> Result<v1::FindCustomersResponse, ReadError> {
-    let first = |table: &Table<TextBlock>| wanted.first(table);
-    let (mut hashes, more) = texts::query(shard, &wanted.workspace, IDENTIFIERS, until, first)?;
+    let indexes = Indexes::of(shard);
+    let tables = indexes.current(shard, until);
+    let (mut hashes, more) = tables.map(|tables| wanted.first(&tables))?;
     hashes.sort_unstable();
     hashes.dedup();
     let mut customers = Vec::new();
     for hash in hashes {
-        let bucket = texts::bucket(shard, hash)?;
+        let (bucket, _) = read::bucket(shard, hash)?;
         let all = texts::of(&bucket, &wanted.workspace).map(|state| &*state.customer);
         let matching = all.filter(|customer| wanted.matches(&identifiers(customer)));
         customers.extend(matching.map(found));

@@ -1,17 +1,20 @@
 //! Lists and searches customers in the order of their hashes. A page ends when it is full or its time is up, and its
 //! token holds the next hash.
 
-use super::texts::{self, TextBlock, Texts};
+use super::texts;
 use crate::executions::list::page_of;
 use crate::executions::{reading, unreadable};
-use crate::index::{Block, Table, hashes_from};
+use crate::index::{Block, Indexes, Tables};
+use crate::walk::{PAGE_BYTES, Walk, progress};
 use memchr::memmem::Finder;
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::history::stream_index::workspace_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::CustomerState;
-use sojourn_engine::shard::read::ReadError;
+use sojourn_engine::shard::read;
+use sojourn_engine::shard::scan::Detail;
 use sojourn_formats::{fold, squash};
 use sojourn_journey::broadcast::{ENROLLED, of_journey};
 use sojourn_journey::contact::consent;
@@ -21,49 +24,23 @@ use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::ReadFreshness;
-use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use sojourn_proto::{rpc, v1};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 use tonic::Status;
 
-/// A page ends after this time or at this size. Another node's part of it may take as much again.
-const PAGE_TIME: Duration = Duration::from_millis(500);
-const PAGE_BYTES: usize = 1 << 20;
-/// Hashes copied under one lock.
-const SCAN: usize = 256;
 const SEARCH_BYTES: usize = 512;
-/// The index leaves out a longer text.
-const INDEXED_BYTES: usize = 2 << 10;
 /// Characters shown of a name or an attribute's value.
 const SHOWN: usize = 80;
-
-const EVERYONE: Texts = Texts {
-    name: "customers",
-    with_evicted: true,
-    text_of: |_| Some(String::new()),
-};
-const SEARCHABLE: Texts = Texts {
-    name: "customer texts",
-    with_evicted: true,
-    text_of: searchable,
-};
-
-sojourn_node_runtime::page_token! {
-    /// The ID of a search, and the hash of the next customer to examine.
-    struct Token {
-        search: Hex<16>,
-        from: Hex<16>,
-    } joined by "."
-}
 
 struct Search {
     workspace: String,
     /// In folded form.
     words: Vec<String>,
     /// Ties a page token to this search.
-    id: u64,
+    subject: String,
     with_attributes: bool,
     count_only: bool,
 }
@@ -75,21 +52,20 @@ pub(super) async fn list(
 ) -> Result<v1::ListCustomersResponse, Status> {
     let size = page_of(request.page_size)?;
     let search = Arc::new(Search::new(request)?);
-    let start = search.position(&request.page_token)?;
-    let (first, count) = (api.shards.of(start), api.shards.count());
-    let until = Instant::now() + PAGE_TIME.min(call.left() / 4);
+    let start = Walk::new(call, &search.subject, &request.page_token)?;
+    let (first, count) = (api.shards.of(start.from), api.shards.count());
     let mut page = v1::ListCustomersResponse::default();
     for number in call.shards(first, count) {
-        let from = start.max(first_hash(number, count));
+        let walk = start.in_shard(number, count);
         let room = size.saturating_sub(page.customers.len());
-        let is_over = room == 0 || page.encoded_len() >= PAGE_BYTES || Instant::now() >= until;
+        let is_over = room == 0 || page.encoded_len() >= PAGE_BYTES || walk.is_late();
         if number > first && is_over {
-            page.next_page_token = search.token(from);
+            page.next_page_token = walk.token();
             break;
         }
         let part = v1::ListCustomersRequest {
             page_size: room as u32,
-            page_token: search.token(from),
+            page_token: walk.token(),
             ..request.clone()
         };
         let here = |shard: Arc<Shard>, _: ReadFreshness| {
@@ -100,10 +76,7 @@ pub(super) async fn list(
                 .group()
                 .is_current()
                 .then(|| api.catalog.state());
-            reading(move || {
-                let page = scan(&shard, &search, catalog.as_deref(), from, room, until);
-                page.map_err(|e| unreadable(&e))
-            })
+            reading(move || scan(&shard, &search, catalog.as_deref(), walk, room))
         };
         let call = call.of_shard(number);
         let part = api
@@ -121,77 +94,59 @@ pub(super) async fn list(
             break;
         }
     }
-    page.progress = match page.next_page_token.as_str() {
-        "" => 1.0,
-        token => search.position(token)? as f64 / u64::MAX as f64,
-    };
+    page.progress = progress(&page.next_page_token);
     Ok(page)
 }
 
-/// The lowest hash that belongs to a shard.
-fn first_hash(shard: u16, count: u16) -> u64 {
-    (u128::from(shard) << 64).div_ceil(u128::from(count)) as u64
-}
-
-/// Reads one shard from a hash on. The token is empty if it reached the end.
+/// Reads one shard: the index's candidates, and then everyone whom it does not cover yet.
 fn scan(
     shard: &Shard,
     search: &Search,
     catalog: Option<&CatalogState>,
-    from: u64,
+    walk: Walk,
     room: usize,
-    until: Instant,
-) -> Result<v1::ListCustomersResponse, ReadError> {
+) -> Result<v1::ListCustomersResponse, Status> {
     let mut page = v1::ListCustomersResponse::default();
-    let passive = passive_types(shard);
-    let (mut bytes, mut has_progress) = (0, false);
-    // Building the index must leave time to fill the page.
-    let now = Instant::now();
-    let halfway = now + until.saturating_duration_since(now) / 2;
-    let (mut candidates, mut unread) = search.candidates(shard, from, halfway)?;
-    loop {
-        for (hash, is_certain) in candidates {
-            if is_certain && search.count_only {
-                page.count += 1;
-                continue;
-            }
-            let is_over =
-                page.customers.len() >= room || bytes >= PAGE_BYTES || Instant::now() >= until;
-            if is_over && has_progress {
-                page.next_page_token = search.token(hash);
-                return Ok(page);
-            }
-            has_progress = true;
-            let bucket = texts::bucket(shard, hash)?;
-            for state in texts::of(&bucket, &search.workspace) {
-                let Some(matches) = search.matches(&state.customer) else {
-                    continue;
-                };
-                if search.count_only {
-                    page.count += 1;
-                } else {
-                    let summary = summary(state, search, catalog, matches, &passive);
-                    bytes += summary.encoded_len();
-                    page.customers.push(summary);
-                }
+    let (passive, mut bytes) = (passive_types(shard), 0);
+    let mut add = |page: &mut v1::ListCustomersResponse, state: &CustomerState| {
+        match search.matches(&state.customer) {
+            None => {}
+            Some(_) if search.count_only => page.count += 1,
+            Some(matches) => {
+                let summary = summary(state, search, catalog, matches, &passive);
+                bytes += summary.encoded_len();
+                page.customers.push(summary);
             }
         }
-        let Some(first) = unread else {
+        match page.customers.len() >= room || bytes >= PAGE_BYTES {
+            true => ControlFlow::Break(()),
+            false => ControlFlow::Continue(()),
+        }
+    };
+    let (candidates, unread) = search.candidates(shard, walk);
+    let mut is_over = false;
+    for (hash, is_certain) in candidates {
+        if is_certain && search.count_only {
+            page.count += 1;
+            continue;
+        }
+        if is_over {
+            page.next_page_token = walk.at(hash).token();
             return Ok(page);
-        };
-        let hashes = hashes_from(shard, first, SCAN);
-        unread = hashes.get(SCAN - 1).and_then(|last| last.checked_add(1));
-        candidates = hashes.into_iter().map(|hash| (hash, false)).collect();
+        }
+        let (bucket, _) = read::bucket(shard, hash).map_err(|e| unreadable(&e))?;
+        for state in texts::of(&bucket, &search.workspace) {
+            is_over |= add(&mut page, state).is_break() || walk.is_late();
+        }
     }
-}
-
-/// A customer's identifiers and attribute values as a search sees them, one to a line.
-fn searchable(customer: &Customer) -> Option<String> {
-    let identifiers = customer.identifiers.iter().map(|one| fold(&one.value));
-    let attributes = customer.attributes.values();
-    let attributes = attributes.map(|one| fold(&one.value.to_text()));
-    let text = Vec::from_iter(identifiers.chain(attributes)).join("\n");
-    (text.len() <= INDEXED_BYTES).then_some(text)
+    page.next_page_token = match unread.map(|hash| walk.at(hash)) {
+        None => String::new(),
+        Some(rest) if is_over => rest.token(),
+        Some(rest) => rest.visit(shard, &search.workspace, Detail::Whole, |_, state| {
+            Ok(add(&mut page, state))
+        })?,
+    };
+    Ok(page)
 }
 
 /// Hashes that may match, each with whether it is certain that exactly one customer does. The hash after them is where
@@ -206,68 +161,62 @@ impl Search {
         }
         let space = workspace(&request.workspace)?;
         let text = fold(&request.search);
-        let id = xxhash_rust::xxh3::xxh3_64(format!("{space} {text}").as_bytes());
         Ok(Search {
             workspace: space.to_owned(),
             words: text.split_whitespace().map(str::to_owned).collect(),
-            id,
+            subject: format!("{space} {text}"),
             with_attributes: request.attributes,
             count_only: request.count_only,
         })
     }
 
-    fn token(&self, hash: u64) -> String {
-        let (search, from) = (Hex(self.id), Hex(hash));
-        Token { search, from }.encode()
+    fn candidates(&self, shard: &Shard, walk: Walk) -> Candidates {
+        if self.words.is_empty() && !self.count_only {
+            return (Vec::new(), Some(walk.from));
+        }
+        // Updating the index must leave time to fill the page.
+        let (now, indexes) = (Instant::now(), Indexes::of(shard));
+        match indexes.current(shard, now + walk.until.saturating_duration_since(now) / 2) {
+            Ok(tables) => (self.candidates_in(&tables, walk.from), tables.unread()),
+            // The scan reports the error, unless it concerns only executions.
+            Err(_) => (Vec::new(), Some(walk.from)),
+        }
     }
 
-    fn position(&self, token: &str) -> Result<u64, Status> {
-        let token = page_token::read_if(token, |t: &Token| t.search.0 == self.id)?;
-        Ok(token.map_or(0, |token| token.from.0))
-    }
-
-    fn candidates(
-        &self,
-        shard: &Shard,
-        from: u64,
-        until: Instant,
-    ) -> Result<Candidates, ReadError> {
-        let indexed = match (self.words.is_empty(), self.count_only) {
-            (true, false) => return Ok((Vec::new(), Some(from))),
-            (true, true) => EVERYONE,
-            (false, _) => SEARCHABLE,
-        };
-        let candidates = |table: &Table<TextBlock>| self.candidates_in(table, from);
-        texts::query(shard, &self.workspace, indexed, until, candidates)
-    }
-
-    fn candidates_in(&self, table: &Table<TextBlock>, from: u64) -> Candidates {
-        // The index has no names, so it can check only the text of `name=text`.
+    fn candidates_in(&self, tables: &Tables, from: u64) -> Vec<(u64, bool)> {
+        // The index has no attribute names, so it can check only the text of `name=text`.
         let words = self.words.iter();
-        let parts = words.map(|word| word.split_once('=').map_or(&**word, |(_, text)| text));
-        let mut others: Vec<Finder<'_>> = parts.map(Finder::new).collect();
-        // The longest word is probably the rarest.
-        others.sort_by_key(|part| part.needle().len());
-        let longest = others.pop().unwrap_or_else(|| Finder::new(""));
+        let texts = words.map(|word| word.split_once('=').map_or(&**word, |(_, text)| text));
+        let parts: Vec<Finder<'_>> = texts.clone().map(Finder::new).collect();
+        let address = texts.clone().flat_map(texts::addresses).next();
+        // An address, or else the longest word, is probably the rarest.
+        let rarest = address.or(texts.max_by_key(|text| text.len()));
+        let needle = Finder::new(rarest.unwrap_or_default());
         let is_exact = !self.words.iter().any(|word| word.contains('='));
-        let blocks = table.blocks.iter();
-        let mut found = Vec::new();
+        let workspace = workspace_hash(self.workspace.as_bytes());
+        let (blocks, mut found) = (tables.customers.blocks.iter(), Vec::new());
         for block in blocks.skip_while(|block| block.hashes().last() < Some(&from)) {
             let start = found.len();
-            block.search(&longest, |row, text| {
-                let occurs = |part: &Finder<'_>| part.find(text.as_bytes()).is_some();
-                if others.iter().all(occurs) {
-                    found.push((block.hashes()[row], is_exact && block.is_alone(row)));
+            block.search(workspace, &needle, |row, _, values| {
+                let has_all = parts
+                    .iter()
+                    .all(|part| part.find(values.as_bytes()).is_some());
+                if has_all || block.is_abridged(row) {
+                    found.push((
+                        block.hashes()[row],
+                        has_all && is_exact && block.is_alone(row),
+                    ));
                 }
             });
-            if !block.omitted.is_empty() {
-                found.extend(block.omitted.iter().map(|hash| (*hash, false)));
+            if address.is_none() && !parts.is_empty() {
+                found.extend(block.abridged(workspace).map(|hash| (hash, false)));
                 found[start..].sort_unstable();
             }
         }
+        let unread = tables.unread();
         found.dedup_by_key(|(hash, _)| *hash);
-        found.retain(|(hash, _)| *hash >= from && table.unread.is_none_or(|end| *hash < end));
-        (found, table.unread.map(|end| end.max(from)))
+        found.retain(|(hash, _)| *hash >= from && unread.is_none_or(|end| *hash < end));
+        found
     }
 
     /// If every word occurs in the customer's record, the attributes that contain one.
@@ -393,8 +342,9 @@ mod tests {
         };
         let search = Search::new(&request).unwrap();
         let text = "4fb1b99e534a7b1d.51becc81d6e0209f";
-        assert_eq!(search.token(0x51becc81d6e0209f), text);
-        assert_eq!(search.position(text).ok(), Some(0x51becc81d6e0209f));
-        assert_eq!(search.token(0), "4fb1b99e534a7b1d.0000000000000000");
+        let walk = |token| Walk::new(&CallContext::internal(), &search.subject, token).unwrap();
+        assert_eq!(walk("").at(0x51becc81d6e0209f).token(), text);
+        assert_eq!(walk(text).from, 0x51becc81d6e0209f);
+        assert_eq!(walk("").token(), "4fb1b99e534a7b1d.0000000000000000");
     }
 }

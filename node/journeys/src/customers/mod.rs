@@ -5,7 +5,7 @@ mod find;
 pub(crate) mod list;
 mod messages;
 mod register;
-mod texts;
+pub(crate) mod texts;
 
 pub(crate) use register::register;
 

@@ -82,7 +82,7 @@ pub(crate) fn median(stage: &v1::StageCount) -> f64 {
 
 fn of_shard(found: &Selection<'_>, by_stage: bool) -> v1::CountExecutionsResponse {
     let mut response = v1::CountExecutionsResponse {
-        at_least: found.is_partial(),
+        at_least: found.is_partial,
         ..Default::default()
     };
     if !by_stage {

@@ -29,25 +29,14 @@ pub(crate) struct Filter {
 }
 
 impl Filter {
-    /// Selects all executions of a workspace.
-    pub fn all(workspace: &str) -> Filter {
-        Filter {
-            workspace: workspace.to_owned(),
-            parts: Vec::new(),
-        }
-    }
+    /// Selects the executions of all workspaces. A request cannot, because its workspace is never empty.
+    pub const EVERYTHING: Filter = Filter {
+        workspace: String::new(),
+        parts: Vec::new(),
+    };
 
-    /// Selects those that have not ended.
-    pub fn running(workspace: &str) -> Filter {
-        let mut filter = Filter::all(workspace);
-        filter.parts.push(Criteria {
-            wire: v1::ExecutionFilter::default(),
-            statuses: vec![Stands::Active, Stands::Held],
-            customers: Vec::new(),
-            keys: Vec::new(),
-            condition: None,
-        });
-        filter
+    pub fn covers(&self, workspace: &str) -> bool {
+        self.workspace.is_empty() || self.workspace == workspace
     }
 
     /// Of a request that has only a filter.

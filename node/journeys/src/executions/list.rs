@@ -7,8 +7,9 @@ use crate::limits;
 use prost::Message;
 use sojourn_engine::convert::api::execution_to;
 use sojourn_engine::owner::Shard;
-use sojourn_engine::shard::customer::{Bucket, CustomerState, Slot};
-use sojourn_engine::shard::read::{self, ReadError, Wanted};
+use sojourn_engine::shard::customer::{Bucket, CustomerState};
+use sojourn_engine::shard::read::{self, Ended, ReadError, Wanted};
+use sojourn_engine::shard::scan::slots;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::identifier::slot_hash;
 use sojourn_journey::plan::Catalog;
@@ -18,7 +19,7 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, PageToken as _};
 use sojourn_proto::{rpc, v1};
 use std::collections::HashSet;
-use std::ops::{Bound, RangeInclusive};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tonic::Status;
@@ -205,83 +206,84 @@ pub(crate) fn walk(
     until: Instant,
     mut each: impl FnMut(ListPosition, &Execution) -> bool,
 ) -> Result<Option<ListPosition>, ReadError> {
-    walk_to(shard, filter, (after, u64::MAX), Some(until), &mut each)
+    walk_to(
+        shard,
+        filter,
+        (after, u64::MAX),
+        Some(until),
+        &mut |_, place, e| each(place, e),
+    )
 }
 
-/// Visits all matching executions of the customers with these hashes.
+/// Visits all matching executions of the customers with these hashes, each with its workspace.
 pub(super) fn walk_between(
-    shard: &Arc<Shard>,
+    shard: &Shard,
     filter: &Filter,
     hashes: RangeInclusive<u64>,
-    mut each: impl FnMut(ListPosition, &Execution),
+    mut each: impl FnMut(&str, ListPosition, &Execution),
 ) -> Result<(), ReadError> {
     // Runs are numbered from 1.
     let range = (Some((*hashes.start(), 0, 0)), *hashes.end());
-    let mut each = |place, execution: &Execution| {
-        each(place, execution);
+    let mut each = |workspace: &str, place, execution: &Execution| {
+        each(workspace, place, execution);
         true
     };
     walk_to(shard, filter, range, None, &mut each).map(drop)
 }
 
 fn walk_to(
-    shard: &Arc<Shard>,
+    shard: &Shard,
     filter: &Filter,
     (mut after, last_hash): (Option<ListPosition>, u64),
     until: Option<Instant>,
-    each: &mut dyn FnMut(ListPosition, &Execution) -> bool,
+    each: &mut dyn FnMut(&str, ListPosition, &Execution) -> bool,
 ) -> Result<Option<ListPosition>, ReadError> {
     let mut known: Option<(u64, Arc<Bucket>)> = None;
     loop {
-        let from = match after {
-            None => Bound::Unbounded,
-            Some((hash, u64::MAX, u32::MAX)) => Bound::Excluded(hash),
-            Some((hash, ..)) => Bound::Included(hash),
-        };
-        let slots: Vec<(u64, Slot)> = {
-            let state = shard.context.state.lock();
-            let range = state.buckets.iter_from(from).take(SCAN);
-            let range = range.take_while(|(hash, _)| **hash <= last_hash);
-            range.map(|(hash, slot)| (*hash, slot.clone())).collect()
-        };
+        let (slots, next) = slots(shard, after.unwrap_or_default().0..=last_hash, SCAN);
         let (Some((first, _)), Some((last, _))) = (slots.first(), slots.last()) else {
             return Ok(None);
         };
-        let (first, last, all) = (*first, *last, slots.len() < SCAN);
+        let (first, last, all) = (*first, *last, next.is_none());
         let lowest = after.unwrap_or_default().max((first, 0, 0));
         let mut end = (last, u64::MAX, u32::MAX);
-        let mut executions: Vec<(ListPosition, Arc<Execution>)> = Vec::new();
+        let mut executions = Vec::new();
         if filter.may_have_ended() {
-            let ended = read::ended(&**shard, lowest, end, ENDED)?;
-            if ended.len() == ENDED {
-                // the rest of these customers comes with the next look
-                end = ended.last().map_or(end, |e| e.key);
+            executions = read::ended(shard, lowest, end, ENDED)?;
+            if executions.len() == ENDED {
+                // The next iteration reads the rest of these customers.
+                end = executions.last().map_or(end, |e| e.key);
             }
-            let ours = ended
-                .into_iter()
-                .filter(|e| e.workspace == filter.workspace);
-            executions.extend(ours.map(|e| (e.key, e.execution)));
+            executions.retain(|e| filter.covers(&e.workspace));
         }
         let wanted = |place: &ListPosition| after.is_none_or(|a| *place > a) && *place <= end;
-        let mut over: Vec<(u64, CustomerState)> = Vec::new();
-        for (hash, slot) in slots {
+        let mut places: HashSet<ListPosition> = executions.iter().map(|e| e.key).collect();
+        for (hash, slot) in slots.into_iter().take_while(|(hash, _)| *hash <= end.0) {
             let bucket = slot.open()?.unwrap_or_default();
-            for customer in bucket.iter().filter(|c| c.workspace == filter.workspace) {
-                let here = customer.executions.iter();
-                executions.extend(here.map(|e| (place(hash, e), e.clone())));
-                let ended = customer.customer.runs.iter().any(|r| !r.is_active());
-                if ended && filter.may_have_ended() {
-                    over.push((hash, customer.clone()));
+            for customer in bucket.iter().filter(|c| filter.covers(&c.workspace)) {
+                let mut own = customer.executions.clone();
+                if filter.may_have_ended() {
+                    places.extend(own.iter().map(|e| place(hash, e)));
+                    let is_missing =
+                        |place: &ListPosition| wanted(place) && !places.contains(place);
+                    own.extend(unindexed(shard, hash, customer, is_missing)?);
                 }
+                executions.extend(own.into_iter().map(|execution| Ended {
+                    key: place(hash, &execution),
+                    workspace: customer.workspace.clone(),
+                    execution,
+                }));
             }
         }
-        executions.extend(unindexed(shard, &over, &executions, wanted)?);
-        executions.retain(|(place, e)| wanted(place) && filter.execution(e));
-        // one that ended between the two looks is there twice: shown as it ended
-        executions.sort_by_key(|(place, _)| *place);
-        executions.dedup_by(|b, a| a.0 == b.0 && a.1.customer == b.1.customer);
-        for (place, e) in executions {
-            if filter.customer(shard, place.0, &e, &mut known)? && !each(place, &e) {
+        executions.retain(|e| wanted(&e.key) && filter.execution(&e.execution));
+        // An execution that ended between the two reads appears twice. Keep the ended copy.
+        executions.sort_by_key(|e| e.key);
+        executions.dedup_by(|b, a| a.key == b.key && a.execution.customer == b.execution.customer);
+        for found in executions {
+            let (place, e) = (found.key, found.execution);
+            if filter.customer(shard, place.0, &e, &mut known)?
+                && !each(&found.workspace, place, &e)
+            {
                 return Ok(Some(place));
             }
             // Waiting for other shards can use up the time long before these customers are done.
@@ -300,30 +302,23 @@ fn walk_to(
     }
 }
 
-/// Runs that ended before there was an index of them: from their timelines.
+/// Replays the runs that ended before history had an index of them.
 fn unindexed(
     shard: &Shard,
-    over: &[(u64, CustomerState)],
-    known: &[(ListPosition, Arc<Execution>)],
-    wanted: impl Fn(&ListPosition) -> bool,
-) -> Result<Vec<(ListPosition, Arc<Execution>)>, ReadError> {
-    let places: HashSet<ListPosition> = known.iter().map(|(place, _)| *place).collect();
+    hash: u64,
+    customer: &CustomerState,
+    is_missing: impl Fn(&ListPosition) -> bool,
+) -> Result<Vec<Arc<Execution>>, ReadError> {
     let mut found = Vec::new();
-    for (hash, customer) in over {
-        let own = customer.customer.runs.iter().filter(|r| r.origin.is_none());
-        for run in own.filter(|r| !r.is_active()) {
-            let slot = slot_hash(&run.journey, run.instance.as_deref());
-            let place = (*hash, slot, run.run);
-            if places.contains(&place) || !wanted(&place) {
-                continue;
-            }
-            let run = Wanted {
-                journey: &run.journey,
-                instance: run.instance.as_deref(),
-                run: run.run,
-            };
-            let execution = read::execution(shard, customer, *hash, &run)?;
-            found.extend(execution.map(|e| (place, e)));
+    let own = customer.customer.runs.iter().filter(|r| r.origin.is_none());
+    for run in own.filter(|r| !r.is_active()) {
+        let run = Wanted {
+            journey: &run.journey,
+            instance: run.instance.as_deref(),
+            run: run.run,
+        };
+        if is_missing(&(hash, slot_hash(run.journey, run.instance), run.run)) {
+            found.extend(read::execution(shard, customer, hash, &run)?);
         }
     }
     Ok(found)

@@ -9,7 +9,7 @@ pub(crate) mod ordered;
 mod queries;
 mod refusal;
 mod register;
-mod rows;
+pub(crate) mod rows;
 pub mod target;
 pub mod timeline;
 pub mod watch;

@@ -214,7 +214,7 @@ fn first(
         ranked.sort_unstable_by_key(|(rank, hash)| (*hash, *rank));
         for same in ranked.chunk_by(|a, b| a.1 == b.1) {
             let hash = same[0].1;
-            let read = walk_between(shard, filter, hash..=hash, |place, e| {
+            let read = walk_between(shard, filter, hash..=hash, |_, place, e| {
                 let rank = order.of(id_of(&filter.workspace, place, e), &Times::of(e));
                 if same.binary_search(&(rank, hash)).is_ok() {
                     let state = workspace.map_or_else(Default::default, |w| w.state(&e.journey));
@@ -237,7 +237,7 @@ fn lowest(
     (after, cutoff): (Option<Rank>, Option<Rank>),
     count: usize,
 ) -> Option<Vec<(Rank, u64)>> {
-    if found.is_partial() {
+    if found.is_partial {
         return None;
     }
     let mut lowest = BinaryHeap::with_capacity(count);

@@ -3,42 +3,73 @@
 use super::filter::Filter;
 use super::list::{ListPosition, walk, walk_between};
 use super::unreadable;
-use crate::index::{self, Block, Table};
+use crate::index::{Block, Indexes, Table};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::filter::{Standing, Times};
-use sojourn_engine::shard::indexes::IndexKey;
+use sojourn_engine::shard::read::ReadError;
 use sojourn_journey::execution::Execution;
 use std::collections::HashMap;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use std::sync::Arc;
 use std::time::Instant;
 use tonic::Status;
 
 /// The rows of consecutive executions.
 #[derive(Default)]
-struct Executions {
+pub(crate) struct Executions {
     hashes: Vec<u64>,
     ids: Vec<ListPosition>,
     standings: Vec<u32>,
     times: Vec<Times>,
 }
 
-impl Executions {
-    fn push(&mut self, known: &mut Standings, workspace: &str, place: ListPosition, e: &Execution) {
-        let Standings { all, numbers } = known;
-        let standing = numbers.entry(Standing::of(e)).or_insert_with_key(|new| {
-            all.push(new.clone());
-            all.len() as u32 - 1
-        });
-        self.hashes.push(place.0);
-        self.ids.push(id_of(workspace, place, e));
-        self.standings.push(*standing);
-        self.times.push(Times::of(e));
-    }
+/// An execution's row before it is added to a block.
+pub(crate) struct Entry {
+    id: ListPosition,
+    standing: (String, Standing<String>),
+    times: Times,
+}
+
+fn entry(workspace: &str, place: ListPosition, e: &Execution) -> (u64, Entry) {
+    let entry = Entry {
+        id: id_of(workspace, place, e),
+        standing: (workspace.to_owned(), Standing::of(e)),
+        times: Times::of(e),
+    };
+    (place.0, entry)
+}
+
+/// Reads the rows of a range of hashes.
+pub(crate) fn read(
+    shard: &Shard,
+    hashes: RangeInclusive<u64>,
+    to: &mut Vec<(u64, Entry)>,
+) -> Result<(), ReadError> {
+    walk_between(shard, &Filter::EVERYTHING, hashes, |workspace, place, e| {
+        to.push(entry(workspace, place, e))
+    })
 }
 
 impl Block for Executions {
+    type Entry = Entry;
     type Shared = Standings;
+
+    fn bytes(&self) -> usize {
+        self.hashes.len() * size_of::<(u64, ListPosition, u32, Times)>()
+    }
+
+    fn add(&mut self, hash: u64, entry: Entry, known: &mut Standings) {
+        let number = known.numbers.entry(entry.standing);
+        let number = number.or_insert_with_key(|(workspace, standing)| {
+            known.workspaces.push(workspace.clone());
+            known.all.push(standing.clone());
+            known.all.len() as u32 - 1
+        });
+        self.hashes.push(hash);
+        self.ids.push(entry.id);
+        self.standings.push(*number);
+        self.times.push(entry.times);
+    }
 
     fn hashes(&self) -> &[u64] {
         &self.hashes
@@ -75,9 +106,11 @@ impl Row<'_> {
 
 /// The distinct standings in a table. There are few, however many executions there are.
 #[derive(Default)]
-struct Standings {
+pub(crate) struct Standings {
     all: Vec<Standing<String>>,
-    numbers: HashMap<Standing<String>, u32>,
+    /// The workspace of each standing.
+    workspaces: Vec<String>,
+    numbers: HashMap<(String, Standing<String>), u32>,
 }
 
 /// An execution's ID as a list position.
@@ -90,22 +123,22 @@ pub(super) fn id_of(workspace: &str, place: ListPosition, execution: &Execution)
 pub(super) struct Selection<'a> {
     table: &'a Table<Executions>,
     filter: &'a Filter,
+    /// Whether time ran out before all executions were read.
+    pub is_partial: bool,
 }
 
 impl Selection<'_> {
-    /// Whether time ran out before all executions were read.
-    pub fn is_partial(&self) -> bool {
-        self.table.unread.is_some()
-    }
-
+    /// The standings that rows refer to, including those of other workspaces.
     pub fn standings(&self) -> &[Standing<String>] {
         &self.table.shared.all
     }
 
     /// Visits the matching executions.
     pub fn each(&self, mut visit: impl FnMut(Row<'_>)) {
-        let standings = self.standings().iter();
-        let is_wanted: Vec<bool> = standings.map(|one| self.filter.standing(one)).collect();
+        let standings = self.standings().iter().zip(&self.table.shared.workspaces);
+        let is_wanted: Vec<bool> = standings
+            .map(|(one, workspace)| self.filter.covers(workspace) && self.filter.standing(one))
+            .collect();
         if !is_wanted.contains(&true) {
             return;
         }
@@ -136,33 +169,27 @@ pub(super) fn select<T>(
     until: Instant,
     query: impl FnOnce(&Selection<'_>) -> T,
 ) -> Result<T, Status> {
-    let workspace = &filter.workspace;
-    if !filter.fits_rows() {
-        let (mut table, mut rows) = (Table::<Executions>::default(), Executions::default());
-        let stopped = walk(shard, filter, None, until, |place, execution| {
-            rows.push(&mut table.shared, workspace, place, execution);
-            true
-        });
-        table.push(&rows);
-        table.unread = stopped.map_err(|e| unreadable(&e))?.map(|place| place.0);
-        let table = &table;
-        return Ok(query(&Selection { table, filter }));
+    let indexes = Indexes::of(shard);
+    // Damaged history stops the index, but a scan of running executions does not need history.
+    if filter.fits_rows()
+        && let Ok(tables) = indexes.current(shard, until)
+    {
+        return Ok(query(&Selection {
+            table: &tables.executions,
+            filter,
+            is_partial: tables.unread().is_some(),
+        }));
     }
-    // Ended executions are on disk, and can far outnumber the others.
-    let (name, indexed) = match filter.may_have_ended() {
-        true => ("executions", Filter::all(workspace)),
-        false => ("running executions", Filter::running(workspace)),
-    };
-    let key = IndexKey {
-        workspace: workspace.clone(),
-        name,
-        is_personal: false,
-    };
-    let read = |hashes, rows: &mut Executions, standings: &mut Standings| {
-        walk_between(shard, &indexed, hashes, |place, execution| {
-            rows.push(standings, workspace, place, execution);
-        })
-    };
-    let query = |table: &Table<Executions>| query(&Selection { table, filter });
-    index::query(shard, key, until, &read, query).map_err(|e| unreadable(&e))
+    let (mut table, mut rows) = (Table::<Executions>::default(), Executions::default());
+    let stopped = walk(shard, filter, None, until, |place, execution| {
+        let (hash, entry) = entry(&filter.workspace, place, execution);
+        rows.add(hash, entry, &mut table.shared);
+        true
+    });
+    table.blocks.push(rows);
+    Ok(query(&Selection {
+        table: &table,
+        filter,
+        is_partial: stopped.map_err(|e| unreadable(&e))?.is_some(),
+    }))
 }

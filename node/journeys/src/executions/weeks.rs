@@ -77,7 +77,7 @@ fn count(
     found: &Selection<'_>,
     by_event_time: bool,
 ) -> CountByWeekResponse {
-    all.at_least = found.is_partial();
+    all.at_least = found.is_partial;
     // The periods overlap, so count in the slices between their boundaries.
     let mut bounds: Vec<i64> = periods(&mut all).flat_map(|p| [p.from, p.to]).collect();
     bounds.sort_unstable();

@@ -47,11 +47,7 @@ async fn a_period_runs_out_for_an_evicted_customer_once_across_a_kill() -> Resul
     ensure!(put(&server, "dormant", "!happened(app.login, 10m)").await? == 0);
     publish(&client, &greeting("dormant", 10)).await?;
     send(&client, event("app.login", "ann")).await?;
-    until("the eviction", WHOLE, async || {
-        let in_memory = client.find_customers("ann", 0).await?.customers;
-        Ok(in_memory.is_empty().then_some(()))
-    })
-    .await?;
+    server.evicts_all_but(0).await?;
     let before = why(&cli, "dormant", "id=ann").await?;
     ensure!(before["member"] == false, "{before}");
     ensure!(before["membership"]["changes_at"].is_string(), "{before}");

@@ -42,11 +42,7 @@ async fn enrolling_reaches_evicted_members_once_and_ignores_per_day() -> Result<
     let client = &shop.client;
     set(client, "email=c5@example.org", json!({ "vip": true })).await?;
     publish(client, WIN_BACK).await?;
-    until("the members are evicted", WITHIN, async || {
-        let in_memory = client.find_customers("c", 0).await?.customers;
-        Ok(in_memory.is_empty().then_some(()))
-    })
-    .await?;
+    shop.server.evicts_all_but(0).await?;
     let dry = cli.json(&words("audience enrol pro win_back")).await?;
     ensure!(dry["members"] == 6 && dry["reached"] == 5, "{dry}");
     says(

@@ -2,6 +2,7 @@
 
 use super::{Bucket, CustomerState, DecisionId};
 use crate::convert::Unreadable;
+use crate::wire;
 use prost::Message;
 use sojourn_journey::time::Time;
 use sojourn_proto::stored;
@@ -151,6 +152,11 @@ pub fn pack(bucket: &Bucket) -> Vec<u8> {
 
 /// Unpacks a bucket.
 pub fn unpack(packed: &[u8]) -> Result<Bucket, Unreadable> {
+    unpack_without(packed, &[])
+}
+
+/// Unpacks a bucket without some fields of `stored::CustomerState`.
+pub(crate) fn unpack_without(packed: &[u8], skipped: &[u32]) -> Result<Bucket, Unreadable> {
     let unreadable = |why: String| Unreadable {
         what: "a packed customer",
         why,
@@ -161,10 +167,12 @@ pub fn unpack(packed: &[u8]) -> Result<Bucket, Unreadable> {
             packed.first()
         )));
     }
-    let mut rest = bytes::Bytes::copy_from_slice(messages(packed));
+    let mut rest = messages(packed);
     let mut bucket = Vec::with_capacity(1);
     while !rest.is_empty() {
-        let state = stored::CustomerState::decode_length_delimited(&mut rest)
+        let state =
+            wire::take_bytes(&mut rest).ok_or_else(|| unreadable("it is cut short".into()))?;
+        let state = stored::CustomerState::decode(wire::without(state, skipped))
             .map_err(|e| unreadable(e.to_string()))?;
         bucket.push(CustomerState::from_stored(state)?);
     }

@@ -1,11 +1,12 @@
-//! Pages through a workspace's customers in hash order, for previews and member lists. A page ends when it is full or
+//! Pages through a workspace's customers in hash order, for searches, previews and lists. A page ends when it is full or
 //! its time is up, and its token holds the next hash.
 
+use crate::customers::texts;
 use crate::executions::unreadable;
-use sojourn_engine::audience::scan;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::CustomerState;
 use sojourn_engine::shard::read::ReadError;
+use sojourn_engine::shard::scan::{self, Detail};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use std::ops::ControlFlow;
@@ -14,9 +15,7 @@ use tonic::Status;
 
 /// A page ends after this time or at this size. Another node's part of it may take as much again.
 const PAGE_TIME: Duration = Duration::from_millis(500);
-pub(super) const PAGE_BYTES: usize = 1 << 20;
-/// Buckets read at a time.
-const SCAN: usize = 256;
+pub(crate) const PAGE_BYTES: usize = 1 << 20;
 
 sojourn_node_runtime::page_token! {
     /// The ID of a walk, and the hash of the next customer to examine.
@@ -28,12 +27,12 @@ sojourn_node_runtime::page_token! {
 
 /// One page of a walk.
 #[derive(Clone, Copy)]
-pub(super) struct Walk {
+pub(crate) struct Walk {
     /// Ties page tokens to the request.
     id: u64,
     /// The hash at which the page starts.
     pub from: u64,
-    until: Instant,
+    pub until: Instant,
 }
 
 impl Walk {
@@ -51,7 +50,12 @@ impl Walk {
     /// The part of the page that lies in one of `count` shards.
     pub fn in_shard(self, shard: u16, count: u16) -> Walk {
         let first = (u128::from(shard) << 64).div_ceil(u128::from(count)) as u64;
-        let from = self.from.max(first);
+        self.at(first)
+    }
+
+    /// The rest of the page, from a hash on.
+    pub fn at(self, hash: u64) -> Walk {
+        let from = self.from.max(hash);
         Walk { from, ..self }
     }
 
@@ -68,40 +72,31 @@ impl Walk {
     /// Visits a shard's customers until `visit` breaks or the time is up. Returns the next page's token, which is empty
     /// at the end of the shard. This blocks.
     pub fn visit(
-        mut self,
+        self,
         shard: &Shard,
         workspace: &str,
+        detail: Detail,
         mut visit: impl FnMut(u64, &CustomerState) -> Result<ControlFlow<()>, ReadError>,
     ) -> Result<String, Status> {
-        let (mut last, mut is_full, mut stopped_at) = (None, false, None);
-        loop {
-            let mut each = |hash: u64, record: &CustomerState| -> Result<(), ReadError> {
-                // Customers who share a hash must be on the same page.
-                let is_boundary = last.is_some_and(|last| last != hash);
-                if stopped_at.is_none() && is_boundary && (is_full || self.is_late()) {
-                    stopped_at = Some(hash);
-                }
-                if stopped_at.is_none() {
-                    last = Some(hash);
-                    is_full |= visit(hash, record)?.is_break();
-                }
-                Ok(())
-            };
-            let next = scan(&shard.context, workspace, self.from, SCAN, &mut each);
-            let next = next.map_err(|error| unreadable(&error))?;
-            let Some(from) = stopped_at.or(next) else {
-                return Ok(String::new());
-            };
-            self.from = from;
-            if is_full || self.is_late() {
-                return Ok(self.token());
+        let mut is_full = false;
+        for (number, found) in scan::buckets(shard, self.from..=u64::MAX, detail).enumerate() {
+            let (hash, bucket) = found.map_err(|error| unreadable(&error))?;
+            let mut records = texts::of(&bucket, workspace).peekable();
+            if (is_full && records.peek().is_some()) || (number > 0 && self.is_late()) {
+                return Ok(self.at(hash).token());
+            }
+            for record in records {
+                is_full |= visit(hash, record)
+                    .map_err(|error| unreadable(&error))?
+                    .is_break();
             }
         }
+        Ok(String::new())
     }
 }
 
 /// The share of all customers that come before a page.
-pub(super) fn progress(next_page_token: &str) -> f64 {
+pub(crate) fn progress(next_page_token: &str) -> f64 {
     let token = Token::decode(next_page_token);
     token.map_or(1.0, |token| token.from.0 as f64 / u64::MAX as f64)
 }

@@ -1,0 +1,95 @@
+//! Reads a shard's customers in hash order, including evicted ones. It holds the shard's lock only to copy slots, and
+//! fetches evicted customers by range.
+
+use crate::shard::customer::{Bucket, Slot, chain_of, unpack_without};
+use crate::shard::read::{self, ReadError, Replica};
+use bytes::Bytes;
+use std::ops::{Bound, RangeInclusive};
+use std::sync::Arc;
+
+/// The number of slots to copy under one lock.
+const BATCH: usize = 256;
+
+/// How much of each record a reader needs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Detail {
+    /// Everything.
+    Whole,
+    /// Identifiers, attributes and links. Runs, executions, activity and memberships may be missing.
+    Profile,
+}
+
+impl Detail {
+    /// The fields of `stored::CustomerState` that are not decoded.
+    fn skipped(self) -> &'static [u32] {
+        match self {
+            Detail::Whole => &[],
+            // runs, recent, executions, trace, audiences, activity, sends and broadcasts
+            Detail::Profile => &[5, 8, 10, 15, 18, 40, 41, 210],
+        }
+    }
+}
+
+/// Copies the first slots in a range. Also returns the next hash in the range, if there is one.
+pub fn slots(
+    replica: &impl Replica,
+    hashes: RangeInclusive<u64>,
+    limit: usize,
+) -> (Vec<(u64, Slot)>, Option<u64>) {
+    let state = replica.state().lock();
+    let all = state.buckets.iter_from(Bound::Included(*hashes.start()));
+    let mut all = all.take_while(|(hash, _)| hashes.contains(*hash));
+    let first = all
+        .by_ref()
+        .take(limit)
+        .map(|(hash, slot)| (*hash, slot.clone()))
+        .collect();
+    (first, all.next().map(|(hash, _)| *hash))
+}
+
+/// Iterates over the buckets in a range of hashes. Each is at least as new as the start of the iteration. Blocks.
+pub fn buckets(
+    replica: &impl Replica,
+    hashes: RangeInclusive<u64>,
+    detail: Detail,
+) -> impl Iterator<Item = Result<(u64, Arc<Bucket>), ReadError>> {
+    let mut next = Some(*hashes.start());
+    let batches = std::iter::from_fn(move || {
+        let (batch, after) = slots(replica, next?..=*hashes.end(), BATCH);
+        next = after;
+        Some(batch)
+    });
+    batches.flat_map(move |batch| {
+        let stored = prefetch(replica, &batch);
+        batch.into_iter().map(move |(hash, slot)| {
+            let unpack = |packed: &[u8]| unpack_without(packed, detail.skipped()).map(Arc::new);
+            let bucket = match slot {
+                Slot::Awake(bucket) => bucket,
+                Slot::Packed(packed) => unpack(&packed)?,
+                Slot::Evicted(chain, _) => {
+                    let at = stored.binary_search_by_key(&hash, |(hash, _)| *hash).ok();
+                    match at.map(|at| unpack(&stored[at].1)) {
+                        Some(Ok(bucket)) if chain_of(&bucket) == chain => bucket,
+                        // The store lags behind recent evictions and returns.
+                        _ => read::bucket(replica, hash)?.0,
+                    }
+                }
+            };
+            Ok((hash, bucket))
+        })
+    })
+}
+
+/// Reads a batch's evicted customers together. If that fails, reading them one by one reports the error.
+fn prefetch(replica: &impl Replica, batch: &[(u64, Slot)]) -> Vec<(u64, Bytes)> {
+    let mut evicted = batch
+        .iter()
+        .filter(|(_, slot)| matches!(slot, Slot::Evicted(..)));
+    let (Some((first, _)), others @ 1..) = (evicted.next(), evicted.count()) else {
+        return Vec::new();
+    };
+    let stored = replica
+        .history()
+        .evicted_from(replica.shard(), *first, others + 1);
+    stored.unwrap_or_default()
+}

@@ -1,0 +1,113 @@
+//! Builds the indexes of the shards that this node owns, and keeps them nearly current, on one thread with a low priority.
+
+use super::Indexes;
+use crate::executions::reading;
+use parking_lot::{Mutex, MutexGuard};
+use sojourn_cluster::{Role, background};
+use sojourn_engine::owner::Shard;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::jobs::Job;
+use sojourn_node_runtime::registry::Registry;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// The interval between rounds, and the longest that one works.
+const ROUND: Duration = Duration::from_secs(1);
+/// How long a round spends on changes while signals keep arriving.
+const BUSY_ROUND: Duration = Duration::from_millis(20);
+/// Signals have subsided once the backlog is this many times a round's changes, as it is after an import.
+const SUBSIDED: usize = 1_000;
+
+struct Indexer {
+    api: Arc<ApiContext>,
+    /// Once the indexes are this large, only queries extend them.
+    max_bytes: u64,
+    /// The number of shards whose first pass has finished, and the size of all indexes, as of the last round.
+    status: Mutex<(u64, u64)>,
+}
+
+pub(crate) fn register(registry: &mut Registry<'_>) {
+    let indexer = Arc::new(Indexer {
+        api: registry.api.clone(),
+        max_bytes: registry.config.reports.memory_bytes(),
+        status: Mutex::default(),
+    });
+    registry.add_job(Job::restartable("indexes", &indexer, run));
+    registry.add_metrics(move |scrape| {
+        let (shards, bytes) = *indexer.status.lock();
+        let help = "Owned shards whose indexes have been built";
+        scrape.add(&[], &[("sojourn_shards_indexed", help, shards)]);
+        let help = "Memory used by the indexes of executions and customers";
+        scrape.add(&[], &[("sojourn_index_bytes", help, bytes)]);
+    });
+}
+
+async fn run(indexer: Arc<Indexer>) {
+    loop {
+        let (next, indexer) = (tokio::time::sleep(ROUND), indexer.clone());
+        if let Err(error) = reading(move || Ok(indexer.round()?)).await {
+            tracing::error!(%error, "cannot update the indexes");
+        }
+        next.await;
+    }
+}
+
+impl Indexer {
+    fn round(&self) -> std::io::Result<()> {
+        let (mut behind, mut changed, mut stale) = (Vec::new(), 0, 0);
+        let (mut built, mut bytes) = (0, 0);
+        for shard in self.api.shards.all() {
+            // Only owners answer queries, and another replica's history may have gaps.
+            if !matches!(*shard.group.role().borrow(), Role::Owner { .. }) {
+                let _freed_after_unlocking = shard.context.state.lock().indexes.take();
+                continue;
+            }
+            let indexes = Indexes::of(&shard);
+            let mut tables = indexes.tables.lock();
+            changed += indexes.take_changes(&mut tables);
+            stale += tables.stale.len();
+            built += u64::from(tables.uncovered().is_none());
+            bytes += (tables.executions.bytes() + tables.customers.bytes()) as u64;
+            if tables.unread().is_some() && !tables.has_failed {
+                behind.push((shard, indexes.clone()));
+            }
+        }
+        *self.status.lock() = (built, bytes);
+        if behind.is_empty() || bytes >= self.max_bytes {
+            return Ok(());
+        }
+        let (start, is_busy) = (Instant::now(), stale < changed * SUBSIDED);
+        let has_time = |is_built: bool| {
+            let allowed = if is_built && is_busy {
+                BUSY_ROUND
+            } else {
+                ROUND
+            };
+            start.elapsed() < allowed && !self.api.closing.is_cancelled()
+        };
+        background::run(|| {
+            for (shard, indexes) in &behind {
+                advance(shard, indexes, has_time);
+            }
+        })
+    }
+}
+
+/// Reads batches without holding the lock, so that no query waits for this thread to get a processor.
+fn advance(shard: &Shard, indexes: &Indexes, has_time: impl Fn(bool) -> bool) {
+    let mut tables = indexes.tables.lock();
+    while has_time(tables.uncovered().is_none())
+        && let Some(work) = tables.work()
+    {
+        let version = tables.version;
+        match MutexGuard::unlocked(&mut tables, || work.read(shard)) {
+            Ok(batch) if tables.version == version => tables.insert(batch),
+            Ok(_) => {}
+            Err(error) => {
+                tracing::warn!(shard = shard.number, %error, "cannot index a customer");
+                tables.has_failed = true;
+                return;
+            }
+        }
+    }
+}
