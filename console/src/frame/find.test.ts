@@ -38,3 +38,9 @@ test("customers whose identifier begins so are named, each once", () => {
   const found = find("ada@example.com", { ...known, customers: [ada] });
   expect(found.filter(({ words }) => words === "ada@example.com")).toHaveLength(1);
 });
+
+test("an incomplete search offers to search all customers", () => {
+  const everyone = { page: "customers", search: "ada@" };
+  expect(find("ada@", { ...known, incomplete: true }).at(-1)?.to).toEqual(everyone);
+  expect(find("ada@", known).map(({ to }) => to)).not.toContainEqual(everyone);
+});
