@@ -210,6 +210,21 @@ async fn pictures_are_sent_pulled_and_restored() -> Result<()> {
         "picture:logo.gif",
     )?;
     ensure!(other.picture("logo.gif").await?.data == "GIF89a own");
+    let inline = OFFER.replace("journey: offer", "journey: inline").replace(
+        "text: x",
+        r#"text: x, html: '<img src="picture:large.png">'"#,
+    );
+    publish(client, &inline).await?;
+    run(&cli, 0, "journey copy inline --to other").await?;
+    ensure!(other.picture("large.png").await?.data == largest);
+    let own = other.picture("logo.gif").await?.path;
+    for (command, status) in [
+        ("workspace delete other --yes", 404),
+        ("workspace restore other", 200),
+    ] {
+        run(&cli, 0, command).await?;
+        ensure!(http::ask(shop.server.http_address(), &own).await?.0 == status);
+    }
 
     let place = format!("{dir}/backups");
     run(&cli, 0, &format!("backup now --to {place}")).await?;

@@ -72,7 +72,10 @@ impl JourneysService {
         }
         let templates = match &journey {
             Some(journey) => {
-                Box::pin(copy_templates::copy(&self.api, call, request, journey)).await?
+                Box::pin(copy_templates::copy(
+                    &self.api, call, request, journey, &text,
+                ))
+                .await?
             }
             None => Default::default(),
         };

@@ -1,4 +1,4 @@
-//! Copies a journey's templates to another workspace, with their layouts, pictures and language variants.
+//! Copies a journey's pictures and templates to another workspace, with the templates' layouts, pictures and language variants.
 
 use super::drafts::Saving;
 use super::{pictures, templates};
@@ -26,6 +26,7 @@ pub(super) async fn copy(
     call: &CallContext,
     request: &v1::CopyJourneyRequest,
     journey: &Compiled,
+    text: &str,
 ) -> Result<(Vec<String>, Vec<String>), Status> {
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
     let source = api.actions.templates(workspace(&request.from_workspace)?);
@@ -36,6 +37,9 @@ pub(super) async fn copy(
         .is_ok();
     let with_history = api.require(Feature::TemplateHistory).is_ok();
     let (mut copied, mut kept) = (Vec::new(), Vec::new());
+    if may_save {
+        kept.extend(copy_pictures(api, call, request, text).await?);
+    }
     for original in needed(journey, &source) {
         let name = &original.journey;
         let existing = before.get(name);
@@ -45,7 +49,7 @@ pub(super) async fn copy(
             kept.extend((is_taken && !is_current).then(|| name.clone()));
             continue;
         }
-        kept.extend(copy_pictures(api, call, request, original).await?);
+        kept.extend(copy_pictures(api, call, request, &original.text).await?);
         if is_current {
             continue;
         }
@@ -79,22 +83,18 @@ pub(super) async fn copy(
     Ok((copied, kept))
 }
 
-/// Copies a template's pictures. Returns those that differ in the destination and were kept, as `picture:NAME`.
+/// Copies the pictures that a text names. Returns those that differ in the destination and were kept, as `picture:NAME`.
 async fn copy_pictures(
     api: &ApiContext,
     call: &CallContext,
     request: &v1::CopyJourneyRequest,
-    template: &CatalogDraft,
+    text: &str,
 ) -> Result<Vec<String>, Status> {
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
     let before = api.catalog.texts(TextKind::Picture);
     let used: Vec<_> = before
-        .of(&template.workspace)
-        .filter(|picture| {
-            template
-                .text
-                .contains(&format!("{SCHEME}{}", picture.journey))
-        })
+        .of(workspace(&request.from_workspace)?)
+        .filter(|picture| text.contains(&format!("{SCHEME}{}", picture.journey)))
         .collect();
     let mut kept = Vec::new();
     for picture in used {

@@ -9,6 +9,7 @@ use axum::extract::{Path, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use sojourn_engine::actions::email::pictures;
+use sojourn_engine::catalog::workspaces::is_closed;
 use sojourn_engine::catalog::{TextKind, Texts};
 use sojourn_node_journeys::journeys::pictures::saving;
 use sojourn_node_journeys::limits::WORKSPACE_PICTURE_BYTES;
@@ -183,7 +184,12 @@ pub(crate) async fn serve(
     Path((space, token, name)): Path<(String, String, String)>,
 ) -> Response {
     let all = api.catalog.texts(TextKind::Picture);
-    let Some(picture) = all.get(&space, &name).filter(|one| one.text == token) else {
+    let is_deleted =
+        matches!(api.catalog.state().workspaces.get(&space), Some(record) if is_closed(record));
+    let Some(picture) = all
+        .get(&space, &name)
+        .filter(|one| one.text == token && !is_deleted)
+    else {
         return (StatusCode::NOT_FOUND, [(header::CACHE_CONTROL, "no-store")]).into_response();
     };
     let headers = [
