@@ -247,7 +247,7 @@ pub(super) async fn run(
     }
     if let Some(name) = args.paths.as_ref().filter(|_| total.kept_for_paths() > 0) {
         output.talk(format_args!(
-            "{} no_match rows moved no journey but were kept; see them with `sojourn path overview --definition {name}`",
+            "{} rows moved no journey but were kept; see them with `sojourn path overview --definition {name}`",
             show::count(total.kept_for_paths())
         ));
     }

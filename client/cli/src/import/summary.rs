@@ -32,7 +32,7 @@ pub(crate) struct Summary {
     /// Duplicates that say something else than the signal whose id they have.
     #[serde(default)]
     differ: u64,
-    /// Rows that concerned no execution, but were added to their customers' paths.
+    /// Rows that concerned no execution, but were added to their customers' history.
     #[serde(default)]
     kept: u64,
     /// Rows that got no receipt.
@@ -158,6 +158,21 @@ impl Summary {
             .map(String::as_str)
             .filter(|f| !ORDER.contains(f));
         for fate in ORDER.into_iter().chain(others) {
+            if fate == "no_match" {
+                // Only a signal that was kept can have a duplicate.
+                let all = |map: &BTreeMap<String, u64>| map.get(fate).copied().unwrap_or_default();
+                let dropped = all(&self.fates).saturating_sub(self.kept);
+                let first = all(&self.first).saturating_sub(dropped);
+                if first > 0 {
+                    table.row([
+                        "kept in history".to_owned(),
+                        show::count(self.kept),
+                        show::count(first),
+                    ]);
+                }
+                table.row([fate.to_owned(), show::count(dropped), show::count(dropped)]);
+                continue;
+            }
             let get = |map: &BTreeMap<String, u64>| {
                 show::count(map.get(fate).copied().unwrap_or_default())
             };
@@ -211,6 +226,19 @@ impl Summary {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rows_that_were_kept_are_not_shown_as_no_match() {
+        let mut summary = Summary::default();
+        for fate in ["no_match", "no_match", "no_match", "duplicate"] {
+            summary.done(fate, "no_match");
+        }
+        summary.keep_for_paths();
+        summary.keep_for_paths();
+        let text = Vec::from_iter(summary.text().split_whitespace()).join(" ");
+        assert!(text.contains("kept in history 2 3 no_match 1 1"), "{text}");
+        assert_eq!(summary.json()["fates"]["no_match"], 3);
+    }
 
     #[test]
     fn the_table_adds_up_and_tells_the_first_failures() {
