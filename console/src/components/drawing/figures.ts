@@ -7,6 +7,7 @@ import { printPlace } from "../../document/place";
 interface Report {
   readonly messages?: readonly (Record<keyof MessageCounts, bigint> &
     Record<"place" | "stage" | "kind" | "label", string>)[];
+  readonly outcomes?: readonly { status: number; outcome: string; count: bigint }[];
   readonly entryCaps?: readonly { place: string; taken: number }[];
   readonly stages: readonly {
     stage: string;
@@ -55,10 +56,22 @@ function countsOf(
   };
 }
 
+/** `STATUS_EXITED` in the API. */
+const EXITED = 4;
+
+function exitsOf({ outcomes = [] }: Report) {
+  const counts = new Map<string, number>();
+  for (const { status, outcome, count } of outcomes) {
+    if (status === EXITED) counts.set(outcome, (counts.get(outcome) ?? 0) + Number(count));
+  }
+  return counts;
+}
+
 /** `edited`: for a text whose ways may not be those that were counted. */
 export const figuresOf = (report: Report, edited = false): Figures => ({
   messages: (stage, action) => countsOf(report, edited, stage, action),
   entered: new Map(edited ? [] : report.entryCaps?.map(({ place, taken }) => [place, taken])),
+  exited: exitsOf(report),
   stages: new Map(
     report.stages.map(({ stage, here, entered, completed, medianSeconds, p90Seconds, overdue, stalled, ...other }) => [
       stage,

@@ -51,9 +51,16 @@ function JourneyRules({ journey, edits, figures }: DrawingProps) {
     const label = [rule.label, rule.period, limit, daily].filter(Boolean).join(", ");
     return item({ ...rule, label }, rule.stage && title(rule.stage));
   };
+  const exit = (rule: (typeof journey.exit)[number]) => {
+    const count = figures?.exited?.get(rule.outcome ?? "");
+    // Exits are counted by outcome, so rules with the same one share a count.
+    const rules = journey.exit.filter(({ outcome }) => outcome === rule.outcome).length;
+    const note = count ? ` (${number(count)}${rules > 1 ? ` across ${rules} rules` : ""})` : "";
+    return item(rule, titleOf(rule.outcome ?? "exited") + note);
+  };
   const groups = [
     ["Entry trigger", journey.entry.map(entry)],
-    ["Exit rules", journey.exit.map((rule) => item(rule, titleOf(rule.outcome ?? "exited")))],
+    ["Exit rules", journey.exit.map(exit)],
     ["Deadline", journey.deadlines.map((rule) => item(rule, rule.to === undefined ? "Expired" : title(rule.to)))],
   ] as const;
   return (

@@ -26,6 +26,8 @@ export interface Figures {
   messages?: (stage: string, action: Action) => MessageCounts | undefined;
   /** How many have entered through each entry trigger with a limit, by its place. */
   entered?: ReadonlyMap<string, number>;
+  /** How many have left by an exit rule, by its outcome, which may be blank. */
+  exited?: ReadonlyMap<string, number>;
   stages: ReadonlyMap<string, StageFigures>;
   /** How many went from one stage to another; `ways`: by the place of the way that they took, where that was counted. */
   flows: readonly { from: string; to: string; count: number; byHand: number; ways?: ReadonlyMap<string, number> }[];
