@@ -3,6 +3,7 @@
  * (`customer.country ==`), so the text stays the only state and the server refuses to publish it.
  */
 import { type Condition, type History, type Row, isLiteral, methods, operandOf, symbols, topLevel } from "./condition";
+import { isDateOperator, printDateTest } from "./date-tests";
 
 export const blankRow: Row = { kind: "row", field: "", operator: "is", value: "", asText: false };
 
@@ -19,6 +20,7 @@ export const isAmbiguous = (row: Row) =>
 
 function printRow(row: Row): string {
   const { field, operator } = row;
+  if (isDateOperator(operator)) return printDateTest(operator, field, row.value);
   const bare = operandOf(operator) === "number" || (isAmbiguous(row) && !row.asText);
   const operand = valuesOf(row)
     .map((value) => (bare ? value : JSON.stringify(value)))
@@ -36,6 +38,14 @@ function printRow(row: Row): string {
       const test = `${field} in ${operand && `[${operand}]`}`.trim();
       return operator === "in" ? test : `!(${test})`;
     }
+    case "includes":
+    case "not_includes": {
+      const test = `${operand || "()"} in ${field}`.trim();
+      return operator === "includes" ? test : `!(${test})`;
+    }
+    case "empty":
+    case "not_empty":
+      return `${field} ${operator === "empty" ? "==" : "!="} []`.trim();
     case "contains":
     case "not_contains":
     case "starts":

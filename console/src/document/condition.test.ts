@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { type Condition, type Operator, type Row, operandOf, operators, parseCondition } from "./condition";
 import { blankRow, missingPart, printCondition } from "./condition-edit";
+import { editRow, typeOfSample } from "./field-types";
 import { conditionLabel } from "./labels";
 
 const row = (parts: Partial<Row>): Row => ({ ...blankRow, field: "customer.x", ...parts });
@@ -18,6 +19,17 @@ test.each([
   [{ operator: "at_least", value: "-2.5" }, "customer.x >= -2.5"],
   [{ operator: "not_contains", value: "5" }, '!customer.x.contains("5")'],
   [{ operator: "starts", value: "https://a" }, 'customer.x.startsWith("https://a")'],
+  [{ operator: "includes", value: "vip" }, '"vip" in customer.x'],
+  [{ operator: "not_includes", value: "7", asText: true }, '!("7" in customer.x)'],
+  [{ operator: "older", value: "30d" }, 'timestamp(customer.x) + duration("30d") <= now'],
+  [
+    { operator: "before", field: 'customer["Due date"]', value: "2027-01-05" },
+    'timestamp(customer["Due date"]) < timestamp("2027-01-05")',
+  ],
+  [
+    { operator: "on", value: "2026-12-31" },
+    '(timestamp(customer.x) >= timestamp("2026-12-31") && timestamp(customer.x) < timestamp("2027-01-01"))',
+  ],
   [{ operator: "not_set" }, "!has(customer.x)"],
   [{ operator: "false" }, "customer.x == false"],
 ] as [Partial<Row>, string][])("%j is written as %s and read back", (parts, source) => {
@@ -56,6 +68,8 @@ test.each([
   'vars.a > "m"',
   'vars.a in ["x, y"]',
   'vars.a in [1, "2"]',
+  'timestamp(vars.a) < timestamp("2027-02-30")',
+  'timestamp(vars.a) < timestamp("2027-01-05T09:00")',
   "vars.a in []",
   "!(vars.a > 1 && vars.b)",
   "vars.a || vars.b ? vars.c : vars.d",
@@ -86,4 +100,17 @@ test.each([
 ])("%s is a row about an earlier signal", (source, parts, edited) => {
   expect(parseCondition(source).items).toEqual([{ kind: "history", ...parts, source }]);
   expect(printCondition({ kind: "history", ...parts })).toBe(edited);
+});
+
+test.each([
+  ["text", "20095", 'customer.x == "10115"'],
+  ["number", "3", "customer.x == 10115"],
+  ["null", "", "customer.x == 10115"],
+  ["boolean", "false", "customer.x == true"],
+  ["list", '["a"]', '"10115" in customer.x'],
+  ["list", "[1]", "10115 in customer.x"],
+  ["text", "2026-12-31T09:00:00Z", "(timestamp(customer.x) + duration() > now && timestamp(customer.x) <= now)"],
+])("a row follows a field of the kind %s, such as %s", (kind, example, source) => {
+  const [type, all] = [typeOfSample({ kind, example }, false), Object.keys(operators) as Operator[]];
+  expect(printCondition(editRow({ ...blankRow, value: "10115" }, { field: "customer.x" }, type, all))).toBe(source);
 });

@@ -2,6 +2,7 @@
  * Conditions as rows of field, operator and value, in all/any groups.
  * A part of an expression that does not fit a row is kept verbatim.
  */
+import { dateOperators, dateTests, isDateOperator, isDay, printDateTest } from "./date-tests";
 
 export const operators = {
   is: "is",
@@ -16,6 +17,19 @@ export const operators = {
   at_least: "is at least",
   less: "is less than",
   at_most: "is at most",
+  in_last: "is in the last",
+  older: "is before the last",
+  in_next: "is in the next",
+  later: "is after the next",
+  on: "is on",
+  before: "is before",
+  since: "is on or after",
+  past: "is in the past",
+  future: "is in the future",
+  includes: "includes",
+  not_includes: "does not include",
+  empty: "has no items",
+  not_empty: "has items",
   true: "is true",
   false: "is false",
   set: "is set",
@@ -71,7 +85,9 @@ export const methods = {
 } as const;
 
 /** What an operator compares the field with. */
-export function operandOf(operator: Operator): "none" | "number" | "text" | "value" | "list" {
+export function operandOf(operator: Operator): "none" | "number" | "text" | "value" | "list" | "day" | "duration" {
+  if (isDateOperator(operator)) return dateTests[operator][0];
+  if (operator === "includes" || operator === "not_includes") return "value";
   if (operator === "is" || operator === "is_not") return "value";
   if (operator === "in" || operator === "not_in") return "list";
   return operator in symbols ? "number" : operator in methods ? "text" : "none";
@@ -111,7 +127,19 @@ function split(source: string, outline: string, separator: string): string[] {
   });
 }
 
+/** Only the exact expression that a row would write is read as one. */
+function parseDateRow(source: string): Row | undefined {
+  const start = new RegExp(String.raw`^\(?timestamp\((${FIELD})?\)(?:[^"]*"([\w-]+)")?`);
+  const [, field = "", value = ""] = start.exec(source) ?? [];
+  const operator = dateOperators.find((one) => printDateTest(one, field, value) === source);
+  if (!operator) return undefined;
+  const fits = value === "" || (operandOf(operator) === "day" ? isDay(value) : /^(?:\d+[smhdw])+$/.test(value));
+  return fits ? { kind: "row", field, operator, value, asText: false, source } : undefined;
+}
+
 function parsePart(source: string): Condition {
+  const dated = parseDateRow(source);
+  if (dated) return dated;
   const outline = topLevel(source);
   if (outline === undefined || outline.includes("?")) return { kind: "expression", source };
   for (const [separator, match] of [
@@ -180,6 +208,19 @@ function parseRow(source: string): Row | undefined {
     if (!literal || (!literal.quoted && literal.value !== "") || (not && method !== "contains")) return undefined;
     const operator = method === "startsWith" ? "starts" : method === "endsWith" ? "ends" : "contains";
     return row(field, not ? "not_contains" : operator, literal.value);
+  }
+
+  match = find(String.raw`(${FIELD})?\s*([=!])=\s*\[\]`);
+  if (match) return row(match[0], match[1] === "=" ? "empty" : "not_empty");
+
+  const inclusion = String.raw`(?:\(\)|(${STRING}|[\d.-]+|true|false))\s+in(?:\s+(${FIELD}))?`;
+  const lacking = find(String.raw`!\(\s*${inclusion}\s*\)`);
+  match = lacking ?? find(inclusion);
+  if (match) {
+    const item = parseLiteral(match[0] ?? "");
+    return (
+      item && row(match[1], lacking ? "not_includes" : "includes", item.value, item.quoted && isLiteral(item.value))
+    );
   }
 
   const membership = String.raw`(?:(${FIELD})\s+)?in(?:\s*\[(.*)\])?`;

@@ -70,7 +70,9 @@ function describe(condition: Condition, nested: boolean, clause: boolean): strin
   }
   if (condition.kind === "row") {
     const { field, operator, value } = condition;
-    return `${fieldLabel(field)} ${operators[operator]}${operandOf(operator) === "none" ? "" : ` ${value || BLANK}`}`;
+    const operand = operandOf(operator);
+    const shown = operand === "day" ? dateLabel(value) : operand === "duration" ? durationWords(value) : value;
+    return `${fieldLabel(field)} ${operators[operator]}${operand === "none" ? "" : ` ${shown || BLANK}`}`;
   }
   const text = condition.items
     .map((item) => describe(item, true, clause))

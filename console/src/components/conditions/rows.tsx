@@ -14,6 +14,8 @@ import {
   parseMembership,
 } from "../../document/condition";
 import { blankHistory, blankRow, isAmbiguous, printCondition } from "../../document/condition-edit";
+import { isDateOperator, isDay } from "../../document/date-tests";
+import { type FieldType, editRow, fits } from "../../document/field-types";
 import {
   type Comparison,
   type Measure,
@@ -24,7 +26,6 @@ import {
 } from "../../document/measure";
 import { checkSignal } from "../../document/signal-type";
 import { Button, IconButton } from "../button";
-import { Check } from "../field";
 import { Icon } from "../icon";
 import { Amount, Input, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
 import style from "./rows.module.css";
@@ -40,6 +41,8 @@ export interface Vocabulary {
   properties: ReadonlyMap<string, readonly string[]>;
   /** Values to suggest for a field. */
   values: ReadonlyMap<string, readonly string[]>;
+  /** A field's type, if it is known. A property's type can differ between signals. */
+  typeOf: (field: string, signals?: readonly string[]) => FieldType | undefined;
   /** A journey's variables. */
   variables?: readonly string[];
   /** The names and titles of the audiences that a journey can test. */
@@ -90,9 +93,63 @@ function FieldInput({ item: field, subject, known: { fields, variables }, label,
   );
 }
 
+interface ValueProps {
+  row: Row;
+  examples: readonly string[] | undefined;
+  commit: (value: string, join?: boolean) => void;
+}
+
+/** The example of a list is JSON, which may be cut off. */
+const itemsOf = (example: string) =>
+  example.startsWith("[") ? [...new Set(example.match(/(?<=[[,]")[^"\\]+(?="[,\]])/g))] : [example];
+
+function ValueInput({ row: { operator, value }, examples, commit }: ValueProps) {
+  const operand = operandOf(operator);
+  const input = { "aria-label": "Value", value, commit };
+  switch (operand) {
+    case "none":
+      return null;
+    case "duration":
+      return <Amount control={{ "aria-label": "Period" }} label="Period" text={value} commit={commit} />;
+    case "day":
+      return (
+        <Input
+          {...input}
+          type="date"
+          validate={(day) => (day === "" || isDay(day) ? undefined : "Enter a date with a four-digit year.")}
+        />
+      );
+    case "number":
+      return <Input {...input} placeholder="Number" suggestions={examples} validate={checkNumber} />;
+    default:
+      return (
+        <Input
+          {...input}
+          placeholder={operand === "list" ? "A, B, C" : "Value"}
+          suggestions={examples?.flatMap(itemsOf)}
+          validate={(text) => (/^(["']).*\1$/.test(text) ? "Enter the value without quotes." : undefined)}
+        />
+      );
+  }
+}
+
+const allOperators = Object.keys(operators) as Operator[];
+/** The filter of a count or sum cannot read the current time. */
+const timeless = allOperators.filter((one) => !isDateOperator(one) || operandOf(one) === "day");
+
 function RowFields({ item: row, subject, known, change }: Editing<Row>) {
-  const operand = operandOf(row.operator);
-  const update = (parts: Partial<Row>, join?: boolean) => change({ ...row, ...parts, source: undefined }, join);
+  const type = known.typeOf(row.field);
+  const offered = known.measures && subject !== "customer" ? timeless : allOperators;
+  const update = (parts: Partial<Row>, join?: boolean) =>
+    change(editRow(row, parts, known.typeOf(parts.field ?? row.field), offered), join);
+  const options = (fitting: boolean) =>
+    allOperators
+      .filter((one) => (offered.includes(one) || one === row.operator) && fits(one, type) === fitting)
+      .map((one) => (
+        <option key={one} value={one}>
+          {operators[one]}
+        </option>
+      ));
   return (
     <>
       <FieldInput
@@ -102,39 +159,24 @@ function RowFields({ item: row, subject, known, change }: Editing<Row>) {
         known={known}
         commit={(field) => update({ field })}
       />
-      <Select
+      <select
         aria-label="Operator"
+        className={controlClass}
         value={row.operator}
-        options={Object.entries(operators)}
-        choose={(next) => {
-          const operator = next as Operator;
-          update({ operator, value: operandOf(operator) === "number" && !isNumber(row.value) ? "" : row.value });
-        }}
-      />
-      {operand !== "none" && (
-        <Input
-          aria-label="Value"
-          placeholder={operand === "list" ? "A, B, C" : operand === "number" ? "Number" : "Value"}
-          value={row.value}
-          suggestions={known.values.get(row.field)}
-          validate={(value) =>
-            operand === "number"
-              ? checkNumber(value)
-              : /^(["']).*\1$/.test(value)
-                ? "Enter the value without quotes."
-                : undefined
-          }
-          commit={(value, join) => update({ value }, join)}
-        />
-      )}
-      {isAmbiguous(row) && (
-        <div className={style.whole}>
-          <Check
-            label="Compare as text"
-            checked={row.asText}
-            onChange={({ target }) => update({ asText: target.checked })}
-          />
-        </div>
+        onChange={({ target }) => update({ operator: target.value as Operator })}
+      >
+        {options(true)}
+        {/* The type comes from one recent value, and a number can be a Unix time. */}
+        {type && <optgroup label="For other kinds of value">{options(false)}</optgroup>}
+      </select>
+      <ValueInput row={row} examples={known.values.get(row.field)} commit={(value, join) => update({ value }, join)} />
+      {!known.measures && isAmbiguous(row) && editRow(row, {}, type, offered).asText !== row.asText && (
+        <p className={style.whole} role="status">
+          This field {row.asText ? "does not arrive" : "arrives"} as text, so it never equals this value.{" "}
+          <Button small onClick={() => update({})}>
+            Fix the condition
+          </Button>
+        </p>
       )}
     </>
   );
@@ -223,7 +265,11 @@ function MeasureFields({ item, known, change }: Editing<Measure>) {
     change(expression(printMeasure({ ...item, ...parts })), join);
   const ofSignal = {
     subject: "signal.data",
-    known: { ...known, fields: known.properties.get(item.signal) ?? [] },
+    known: {
+      ...known,
+      fields: known.properties.get(item.signal) ?? [],
+      typeOf: (field: string) => known.typeOf(field, [item.signal]),
+    },
   } as const;
   return (
     <>

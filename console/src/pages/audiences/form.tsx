@@ -4,8 +4,9 @@ import { Journeys, useRead } from "../../api";
 import { Audiences } from "../../api/audiences";
 import { fieldExpression, useCatalogue } from "../../api/catalogue";
 import { customerFields } from "../../api/customer-fields";
+import { fieldTypes } from "../../api/field-types";
 import { Templates } from "../../api/templates";
-import { Button, Panel, SelectField, TextField } from "../../components";
+import { Button, MoreOptions, Panel, SelectField, TextField } from "../../components";
 import { Amount, Input } from "../../components/conditions/controls";
 import { ConditionRows, type Vocabulary } from "../../components/conditions/rows";
 import { TimeZoneField } from "../../components/time-zone-field";
@@ -44,6 +45,7 @@ function useVocabulary(workspace: string): Vocabulary {
     const all = [...attributes, ...types.flatMap(({ fields }) => fields)];
     return {
       measures: true,
+      typeOf: fieldTypes(catalogue, { lenient: true }),
       fields: attributes.map(({ expression }) => expression),
       signals: [...new Set([...types.map(({ type }) => type), ...emailSignals])].toSorted(),
       properties: new Map(types.map(({ type, fields }) => [type, fields.map(({ expression }) => expression)])),
@@ -131,33 +133,37 @@ export function AudienceForm({ workspace, values, takenIds, edit }: FormProps) {
               <option value="">Wait for the whole period</option>
               <option value="include">Include them immediately</option>
             </SelectField>
+          </div>
+        </div>
+      </Panel>
+      <MoreOptions needed={false}>
+        <Panel>
+          <div className={style.pair}>
+            <div className={style.setting}>
+              <label className={style.label} htmlFor={id}>
+                Journeys react after
+              </label>
+              <div className={style.line}>
+                <Amount
+                  control={{ id, placeholder: "1", "aria-describedby": `${id}-hint` }}
+                  label="Journeys react after"
+                  initialUnit="m"
+                  text={value("settle")}
+                  commit={(settle) => put("settle", settle || undefined)}
+                />
+              </div>
+              <p id={`${id}-hint`} className={style.hint}>
+                A customer who joins and leaves again within this time starts no journey. The default is 1 minute.
+              </p>
+            </div>
             <TimeZoneField
               hint="Dates and times in the conditions are in this time zone."
               value={value("time_zone") || "UTC"}
               onChange={({ target }) => put("time_zone", target.value)}
             />
           </div>
-        </div>
-      </Panel>
-      <Panel>
-        <div className={style.setting}>
-          <label className={style.label} htmlFor={id}>
-            Journeys react after
-          </label>
-          <div className={style.line}>
-            <Amount
-              control={{ id, placeholder: "1", "aria-describedby": `${id}-hint` }}
-              label="Journeys react after"
-              initialUnit="m"
-              text={value("settle")}
-              commit={(settle) => put("settle", settle || undefined)}
-            />
-          </div>
-          <p id={`${id}-hint`} className={style.hint}>
-            A customer who joins and leaves again within this time starts no journey. The default is 1 minute.
-          </p>
-        </div>
-      </Panel>
+        </Panel>
+      </MoreOptions>
     </>
   );
 }

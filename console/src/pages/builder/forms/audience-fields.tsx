@@ -3,10 +3,13 @@ import type { ReactNode } from "react";
 import { Link, useRoute } from "../../../address";
 import { Customers, useRead } from "../../../api";
 import { useAudienceOptions, useAudiences } from "../../../api/audience-list";
+import { useCatalogue } from "../../../api/catalogue";
+import { fieldTypes } from "../../../api/field-types";
 import { Button } from "../../../components";
 import { ConditionRows, type RowsProps } from "../../../components/conditions/rows";
-import { type Path, type Value, textOf, textsOf } from "../../../document";
+import { type Path, type Value, textOf, textsOf, valueAt } from "../../../document";
 import { proposePerDay } from "../../../document/ceilings";
+import type { FieldType } from "../../../document/field-types";
 import { number } from "../../../words/numbers";
 import { put, together } from "../edits";
 import { useForm, useValue } from "./context";
@@ -14,12 +17,25 @@ import { Chips, Count, Field, Pick, Text, Zone, checkId } from "./fields";
 import style from "./forms.module.css";
 import { Select } from "./input";
 import { Offset } from "./offset";
-import { useFields } from "./use-fields";
+import { signalsAt, useFields } from "./use-fields";
+
+const variableTypes: Partial<Record<string, FieldType>> = {
+  string: "text",
+  number: "number",
+  bool: "boolean",
+  time: "date",
+};
 
 export function Rows({ path, ...rows }: { path: Path } & Omit<RowsProps, "known">) {
-  const { known } = useForm();
-  const audiences = useAudienceOptions(useRoute().workspace);
-  return <ConditionRows {...rows} known={{ ...known, fields: useFields(path), audiences }} />;
+  const { known, value } = useForm();
+  const { workspace } = useRoute();
+  const audiences = useAudienceOptions(workspace);
+  const received = fieldTypes(useCatalogue(workspace).data);
+  const typeOf = (field: string) =>
+    field.startsWith("vars.")
+      ? variableTypes[textOf(valueAt(value, ["variables", field.slice("vars.".length), "type"]))]
+      : received(field, signalsAt(value, path));
+  return <ConditionRows {...rows} known={{ ...known, fields: useFields(path), audiences, typeOf }} />;
 }
 
 interface AudienceFieldProps {

@@ -5,7 +5,7 @@ import { useForm } from "./context";
 const moveFields = ["stage_title", "previous_stage_title", "owner", "url"].map((name) => `execution.${name}`);
 
 /** The signal types of the innermost trigger or step around a path. */
-function signalsAt(root: Value, path: Path): string[] {
+export function signalsAt(root: Value, path: Path): string[] {
   for (let length = path.length; length > 0; length -= 1) {
     const owner = valueAt(root, path.slice(0, length));
     const isStep = path[length - 2] === "all" || path[length - 2] === "sequence";

@@ -1,0 +1,29 @@
+/** The expressions behind condition rows about dates. `now` stands alone on one side, as audiences require. */
+
+const quoted = (value: string) => value && `"${value}"`;
+const day = (value: string) => `timestamp(${quoted(value)})`;
+const span = (value: string) => `duration(${quoted(value)})`;
+
+export const isDay = (text: string) => /^[12]\d{3}-/.test(text) && new Date(text).toJSON()?.slice(0, 10) === text;
+/** The next date, rather than 24 hours later, because clocks change. */
+const dayAfter = (value: string) =>
+  isDay(value) ? new Date(Date.parse(value) + 86_400_000).toJSON().slice(0, 10) : "";
+
+export const dateTests = {
+  in_last: ["duration", (time, value) => `(${time} + ${span(value)} > now && ${time} <= now)`],
+  older: ["duration", (time, value) => `${time} + ${span(value)} <= now`],
+  in_next: ["duration", (time, value) => `(${time} - ${span(value)} <= now && ${time} > now)`],
+  later: ["duration", (time, value) => `${time} - ${span(value)} > now`],
+  on: ["day", (time, value) => `(${time} >= ${day(value)} && ${time} < ${day(dayAfter(value))})`],
+  before: ["day", (time, value) => `${time} < ${day(value)}`],
+  since: ["day", (time, value) => `${time} >= ${day(value)}`],
+  past: ["none", (time) => `${time} <= now`],
+  future: ["none", (time) => `${time} > now`],
+} satisfies Record<string, [operand: "duration" | "day" | "none", print: (time: string, value: string) => string]>;
+
+export type DateOperator = keyof typeof dateTests;
+export const dateOperators = Object.keys(dateTests) as DateOperator[];
+export const isDateOperator = (operator: string): operator is DateOperator => operator in dateTests;
+
+export const printDateTest = (operator: DateOperator, field: string, value: string) =>
+  dateTests[operator][1](`timestamp(${field})`, value);

@@ -1,0 +1,48 @@
+/** The type of a condition's field, which decides the row's operators and how its value is written. */
+import { type Operator, type Row, isNumber, operandOf } from "./condition";
+import { dateOperators } from "./date-tests";
+
+/** `texts` and `numbers` are lists. */
+export type FieldType = "text" | "number" | "boolean" | "date" | "texts" | "numbers";
+
+const ofValues = ["is", "is_not", "in", "not_in"] as const;
+const ofLists = ["includes", "not_includes", "empty", "not_empty"] as const;
+const fitting: Record<FieldType, readonly Operator[]> = {
+  text: [...ofValues, "contains", "not_contains", "starts", "ends"],
+  number: [...ofValues, "greater", "at_least", "less", "at_most"],
+  boolean: ["true", "false"],
+  date: dateOperators,
+  texts: ofLists,
+  numbers: ofLists,
+};
+
+export const fits = (operator: Operator, type: FieldType | undefined) =>
+  !type || operator === "set" || operator === "not_set" || fitting[type].includes(operator);
+
+const DATE =
+  /^(?:\d{4}([-/])[01]\d\1[0-3]\d|\d\d?\.\d\d?\.\d{4}|(?:Jan|Feb|Ma|Apr|Ju|Aug|Sep|Oct|Nov|Dec)[a-z]* \d\d?, \d{4})(?:$|[T ]\d)/;
+
+/** The type of a field in the signal catalogue. Audiences are `lenient`: they read "150.00" as a number. */
+export function typeOfSample(
+  { kind, example }: { kind: string; example: string },
+  lenient: boolean,
+): FieldType | undefined {
+  if (kind === "number" || kind === "boolean") return kind;
+  if (kind === "list") return /^\[-?\d/.test(example) ? "numbers" : "texts";
+  if (kind !== "text") return undefined;
+  if (lenient && /^-?\d+\.\d\d$/.test(example)) return "number";
+  if (lenient && /^(?:true|false)$/i.test(example)) return "boolean";
+  return DATE.test(example) ? "date" : "text";
+}
+
+/** Applies an edit to a row whose field then has this type. `offered` are the operators that the row can use. */
+export function editRow(row: Row, parts: Partial<Row>, type: FieldType | undefined, offered: readonly Operator[]): Row {
+  const next: Row = { ...row, ...parts, source: undefined };
+  if (next.field !== row.field && !fits(next.operator, type))
+    next.operator = offered.find((operator) => fits(operator, type)) ?? next.operator;
+  const [before, after] = [operandOf(row.operator), operandOf(next.operator)];
+  const isTime = [before, after].some((operand) => operand === "day" || operand === "duration");
+  if ((isTime && before !== after) || (after === "number" && !isNumber(next.value))) next.value = "";
+  if (type) next.asText = type === "text" || type === "texts" || type === "date";
+  return next;
+}
