@@ -106,6 +106,7 @@ test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, a
   await enter(second, "Earlier signal", "app.login");
   await enter(second, "In the last", "14");
   await choose(second, "Operator", "did not happen in the last");
+  await page.getByText("More options").click();
   await enter(page, "Journeys react after", "0");
   await user.sees("2 of 5 customers");
   await user.sees(/not been known for long enough: 1/);
@@ -368,3 +369,85 @@ test("people are congratulated on their birthday, in their own time zone", { tag
   expect(await recipients(workspace)).toEqual(["tokyo", "utc"]);
   expect(user.errors).toEqual([]);
 });
+
+test(
+  "rows follow each attribute's type, and a broadcast to everyone else is rescheduled",
+  { tags: ["slow"] },
+  async () => {
+    const workspace = `typed-${run}`;
+    await putTemplate(workspace, "news", "News");
+    const today = Date.now();
+    const day = (ahead: number) => wallTime(today + ahead * DAY).slice(0, 10);
+    await send(
+      api,
+      [
+        person("ann", { postcode: "10115", tags: ["vip", "b2b"], renews: day(-5) }),
+        person("bob", { postcode: "20095", tags: ["ex-vip"], renews: `${day(-50)}T23:30:00Z` }),
+        person("cy", { postcode: "01067", tags: [], renews: day(5) }),
+        person("di", { postcode: "80331", tags: ["vip"], renews: day(50) }),
+        person("eve", { plan: "free" }),
+      ],
+      workspace,
+    );
+    const { user, page } = await blankCanvas(workspace);
+    await user.open(`/w/${workspace}/audiences`);
+    await user.link("Create an audience").click();
+    await enter(page, "Name", "VIP");
+    const members = async () =>
+      (await page.getByRole("link", { name: /@example/ }).allInnerTexts())
+        .map((text) => text.split("@")[0])
+        .toSorted()
+        .join(" ");
+    for (const [name, operator, label, value, expected] of [
+      ["postcode", "is not", "Value", "10115", "bob cy di"],
+      ["renews", "is in the last", "Period", "30", "ann"],
+      ["renews", "is before the last", "Period", "30", "bob"],
+      ["renews", "is in the next", "Period", "30", "cy"],
+      ["renews", "is after the next", "Period", "30", "di"],
+      ["renews", "is on", "Value", day(-50), "bob"],
+      ["renews", "is on or after", "Value", day(5), "cy di"],
+      ["renews", "is before", "Value", day(5), "ann bob"],
+      ["tags", "has no items", "", "", "cy"],
+      ["tags", "does not include", "Value", "vip", "bob cy"],
+      ["tags", "includes", "Value", "vip", "ann di"],
+    ] as const) {
+      await enter(page, "Field", name);
+      await choose(page, "Operator", operator);
+      if (label) await enter(page, label, value);
+      await expect.poll(members, { message: `${name} ${operator}` }).toBe(expected);
+    }
+    await button(page, "Add condition").click();
+    await enter(group(page, "Condition 2"), "Field", "renews");
+    await enter(page, "Period", "30");
+    await expect.poll(members).toBe("ann");
+    await page.getByText("More options").click();
+    await inspect(user, "typed-rows");
+    await button(page, "Save…").click();
+    await button(page, "Save audience").click();
+    await user.sees("tags includes vip and renews is in the last 30 days");
+
+    await user.link("Broadcasts").click();
+    await user.link("Create a broadcast").click();
+    await choose(page, "Audience", "Everyone");
+    await choose(page, "Exclude (optional)", "VIP");
+    await inspect(user, "everyone");
+    await button(page, "Next").click();
+    await choose(page, "Template", "News");
+    await button(page, "Next").click();
+    await page.getByLabel("At the same moment").check();
+    await button(page, "Next").click();
+    await user.sees("1 In an excluded audience");
+    await button(page, "Schedule for 4 customers").click();
+    await button(page, "Reschedule…").click();
+    await enter(page, "Date", "2099-01-05");
+    await inspect(user, "reschedule");
+    await button(page, "Reschedule broadcast").click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+    await user.sees("5 January 2099 at 09:00");
+    await button(page, "Reschedule…").click();
+    await page.getByLabel("Immediately").check();
+    await button(page, "Send now").click();
+    await user.sees("5 of 5 done");
+    expect(await recipients(workspace)).toEqual(["bob", "cy", "di", "eve"]);
+  },
+);

@@ -67,16 +67,6 @@ async function importContacts(user: User) {
   await user.sees("Import finished");
   await user.link("Home").click();
   await user.sees("2 of 5 done");
-
-  await user.link("Audiences").click();
-  await user.link("Create an audience").click();
-  await enter(page, "Name", "Pro");
-  await enter(page, "Field", "plan");
-  await enter(page, "Value", "pro");
-  await user.sees("3 of 3 customers");
-  await button(page, "Save…").click();
-  await button(page, "Save audience").click();
-  await user.sees("3 members");
 }
 
 async function writeEmail(user: User) {
@@ -84,7 +74,7 @@ async function writeEmail(user: User) {
   await user.link("Templates").click();
   await user.button("New template…").click();
   await user.type("Spring");
-  await user.press("Enter");
+  await page.getByRole("dialog").locator("button[type=submit]").click();
   await enter(page, "Subject", "Spring is here");
   await button(page, "Image").click();
   const upload = (buffer: Buffer) =>
@@ -123,13 +113,13 @@ test("a new server sends its first campaign", { tags: ["slow"] }, async () => {
 
   await user.link("Broadcasts").click();
   await user.link("Create a broadcast").click();
-  await choose(page, "Audience", "Pro (3 members)");
+  await choose(page, "Audience", "Everyone");
   await button(page, "Next").click();
   await choose(page, "Template", "Spring");
   await button(page, "Next").click();
   await page.getByLabel("Immediately").check();
   await button(page, "Next").click();
-  await user.sees("2 of 3 members will be contacted");
+  await user.sees("2 of 3 customers will be contacted");
   await user.button(/^Send.* 2 customers/).click();
   await user.sees("3 of 3 done");
   await expect.poll(() => relay.received.map(({ to }) => to).toSorted()).toEqual(["ann@example.com", "bo@example.com"]);
@@ -139,7 +129,24 @@ test("a new server sends its first campaign", { tags: ["slow"] }, async () => {
   expect(response.headers.get("content-type")).toBe("image/png");
   expect(photo.equals(Buffer.from(await response.arrayBuffer()))).toBe(true);
 
-  await user.link("ann@example.com").click();
-  await page.getByRole("row", { name: /Spring is here.*Broadcast.*Sent/ }).waitFor();
+  // Ann opens the email, and Bo does not.
+  const anns = relay.received.splice(0).find(({ to }) => to === "ann@example.com");
+  await fetch(/src="([^"]*\/mail\/o\/[^"]*)"/.exec(anns?.text ?? "")?.[1] ?? "");
+  await user.sees(/Opened\s*1 \(50/);
+  await inspect(user, "broadcast");
+  await button(page, "Resend to non-openers…").click();
+  await button(page, "Next").click();
+  await page.getByLabel("Immediately").check();
+  await button(page, "Next").click();
+  await user.sees("1 of 1 customer will be contacted");
+  await inspect(user, "resend");
+  await button(page, "Send to 1 customer").click();
+  await user.sees("1 of 1 done");
+
+  await user.link("bo@example.com").click();
+  const emails = page.getByRole("row", { name: /Spring is here.*Broadcast.*Sent/ });
+  await emails.filter({ hasText: "Spring resend" }).waitFor();
+  expect(await emails.count()).toBe(2);
+  expect(relay.received).toEqual([{ to: "bo@example.com", text: expect.stringContaining(source) }]);
   expect(user.errors).toEqual([]);
 });

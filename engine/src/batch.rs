@@ -12,6 +12,7 @@ pub mod mark;
 pub mod members;
 pub mod once;
 pub mod owner;
+pub mod recipients;
 pub mod restore;
 pub(crate) mod runner;
 pub mod selection;

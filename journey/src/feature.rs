@@ -241,6 +241,8 @@ pub enum Feature {
     CompactBroadcasts,
     /// Broadcasts that go to each address once.
     OncePerAddress,
+    /// Broadcasts that go to everyone, exclude audiences, resend another or are rescheduled.
+    BroadcastChoices,
     /// The record of removed staff, who receive no more customer data.
     FormerStaff,
     /// Email settings that are saved in the catalog.
@@ -394,6 +396,7 @@ impl Feature {
             Feature::LastingOptOuts => (10, "opt-outs by identifier"),
             Feature::CompactBroadcasts => (10, "lists of over a million members"),
             Feature::OncePerAddress => (10, "sending once per address"),
+            Feature::BroadcastChoices => (10, "this broadcast option"),
             Feature::CustomerImport => (10, "customer imports"),
             Feature::ErasureMatching => (10, "erasing hook events by identifier"),
             Feature::EmailSetup => (10, "saved email settings"),

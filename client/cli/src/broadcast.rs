@@ -19,6 +19,8 @@ pub enum BroadcastCommand {
     Show(ShowArgs),
     /// List a broadcast's recipients and what happened to each email
     Recipients(crate::messages::RecipientsArgs),
+    /// Change the time of a broadcast that has not started
+    Reschedule(RescheduleArgs),
     /// Pause a broadcast, including the emails that are already waiting
     Pause(ChangeArgs),
     /// Continue a paused broadcast
@@ -33,11 +35,20 @@ pub struct SendArgs {
     /// Broadcast name; each name is sent only once
     name: String,
     /// Audience to send to
-    #[arg(long, value_name = "NAME")]
-    audience: String,
+    #[arg(long, value_name = "NAME", required_unless_present_any = ["everyone", "resend_of"])]
+    audience: Option<String>,
+    /// Send to all customers instead of an audience
+    #[arg(long, conflicts_with = "audience")]
+    everyone: bool,
+    /// Skip the members of this audience; can be repeated
+    #[arg(long, value_name = "AUDIENCE")]
+    exclude: Vec<String>,
+    /// Send only to those who did not open this broadcast, by default with its audiences, template and topic
+    #[arg(long, value_name = "BROADCAST", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    resend_of: Option<String>,
     /// Email template
-    #[arg(long, value_name = "NAME")]
-    template: String,
+    #[arg(long, value_name = "NAME", required_unless_present = "resend_of")]
+    template: Option<String>,
     /// Topic of the email; members who are not subscribed to it are skipped
     #[arg(long, value_name = "NAME")]
     topic: Option<String>,
@@ -82,6 +93,22 @@ pub struct ChangeArgs {
     who: ActorArgs,
 }
 
+/// `sojourn broadcast reschedule`.
+#[derive(Debug, clap::Args)]
+pub struct RescheduleArgs {
+    #[command(flatten)]
+    broadcast: ChangeArgs,
+    /// New date and time in the workspace's zone, such as 2027-01-05T09:00
+    #[arg(long, value_name = "TIME", required_unless_present = "now")]
+    at: Option<String>,
+    /// Send at that time in each customer's own time zone [default: unchanged]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    local: Option<bool>,
+    /// Send at once
+    #[arg(long, conflicts_with_all = ["at", "local"])]
+    now: bool,
+}
+
 /// `sojourn broadcast resume`.
 #[derive(Debug, clap::Args)]
 pub struct ResumeArgs {
@@ -116,6 +143,26 @@ pub(super) async fn run(
             .broadcast(&args.name)
             .await
             .map_err(CliError::reading)?,
+        BroadcastCommand::Reschedule(RescheduleArgs {
+            broadcast,
+            at,
+            local,
+            now,
+        }) => {
+            let old = client
+                .broadcast(&broadcast.name)
+                .await
+                .map_err(CliError::reading)?;
+            let request = v1::RescheduleBroadcastRequest {
+                workspace: String::new(),
+                actor: broadcast.who.name().to_owned(),
+                name: broadcast.name,
+                at: at.unwrap_or_default(),
+                local: !now && local.unwrap_or(old.content.is_some_and(|content| content.local)),
+                now,
+            };
+            client.reschedule_broadcast(request).await?
+        }
         BroadcastCommand::Pause(args) => {
             client.pause_broadcast(&args.name, args.who.name()).await?
         }
@@ -133,8 +180,11 @@ pub(super) async fn run(
 
 async fn send(client: &Client, args: SendArgs, output: &mut Output) -> Result<Exit, CliError> {
     let content = v1::BroadcastContent {
-        audience: args.audience,
-        template: args.template,
+        audience: args.audience.unwrap_or_default(),
+        everyone: args.everyone,
+        exclude: args.exclude,
+        resend_of: args.resend_of.unwrap_or_default(),
+        template: args.template.unwrap_or_default(),
         topic: args.topic.unwrap_or_default(),
         at: args.at.unwrap_or_default(),
         local: args.local,

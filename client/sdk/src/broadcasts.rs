@@ -3,6 +3,7 @@
 use crate::batches::{OUTAGE, POLL};
 use crate::client::{Client, DEADLINE_MAX};
 use crate::error::Error;
+use sojourn_journey::feature::Feature;
 use sojourn_proto::{rpc, v1};
 use std::time::Instant;
 
@@ -36,6 +37,7 @@ impl Client {
         &self,
         content: v1::BroadcastContent,
     ) -> Result<v1::PreviewBroadcastResponse, Error> {
+        self.require_choices(&content).await?;
         let request = v1::PreviewBroadcastRequest {
             workspace: self.workspace.to_string(),
             content: Some(content),
@@ -57,7 +59,32 @@ impl Client {
         mut request: v1::SendBroadcastRequest,
     ) -> Result<v1::SendBroadcastResponse, Error> {
         request.workspace = self.workspace.to_string();
+        if let Some(content) = &request.content {
+            self.require_choices(content).await?;
+        }
         self.call_patiently(rpc::audiences::SendBroadcast, request)
+            .await
+    }
+
+    /// An earlier release would ignore these fields, and send to the whole audience.
+    async fn require_choices(&self, content: &v1::BroadcastContent) -> Result<(), Error> {
+        if content.everyone || !content.exclude.is_empty() || !content.resend_of.is_empty() {
+            self.require_feature(Feature::BroadcastChoices, "choose these recipients")
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Changes the time of a broadcast. The request's workspace is replaced by the client's.
+    ///
+    /// # Errors
+    /// [`crate::Code::Conflict`] if it has started, or [`crate::Code::Invalid`] if the time has passed.
+    pub async fn reschedule_broadcast(
+        &self,
+        mut request: v1::RescheduleBroadcastRequest,
+    ) -> Result<v1::Broadcast, Error> {
+        request.workspace = self.workspace.to_string();
+        self.call_patiently(rpc::audiences::RescheduleBroadcast, request)
             .await
     }
 

@@ -35,6 +35,7 @@ const places: WorkspaceRoute[] = [
   { page: "audience-editor", name: "dormant", workspace },
   { page: "broadcasts", workspace },
   { page: "broadcasts", name: "news-1", workspace },
+  { page: "new-broadcast", everyone: true, exclude: ["a", "b"], resendOf: "news", workspace },
   { page: "new-broadcast", step: "time", audience: "a", template: "b", at: "2027-01-05T09:00", local: true, workspace },
   { page: "customers", workspace },
   { page: "customers", search: "city=Paris müller", workspace },

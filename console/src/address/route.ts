@@ -168,6 +168,9 @@ export type Route =
   | {
       page: "new-broadcast";
       step?: BroadcastStep;
+      everyone?: boolean;
+      exclude?: string[];
+      resendOf?: string;
       audience?: string;
       template?: string;
       topic?: string;
@@ -263,8 +266,11 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
     case "broadcasts":
       return [place.name === undefined ? "/broadcasts" : `/broadcasts/${name(place.name)}`, []];
     case "new-broadcast": {
-      const { step, audience, template, topic, at, local } = place;
-      return ["/new-broadcast", pairsOf({ step, audience, template, topic, at, local })];
+      const { step, audience, everyone, exclude, resendOf, template, topic, at, local } = place;
+      return [
+        "/new-broadcast",
+        pairsOf({ step, audience, everyone, exclude, resend: resendOf, template, topic, at, local }),
+      ];
     }
     case "customer": {
       const { customer, kinds, source, journey } = place;
@@ -425,6 +431,9 @@ function known(path: string[], taker: Taker): Route | undefined {
     return {
       page: "new-broadcast",
       step: taker.one("step", broadcastSteps),
+      everyone: taker.one("everyone", ["yes"]) && true,
+      exclude: taker.all("exclude"),
+      resendOf: taker.text("resend"),
       audience: taker.text("audience"),
       template: taker.text("template"),
       topic: taker.text("topic"),

@@ -29,11 +29,19 @@ const ReasonList = ({ title, reasons }: { title: string; reasons: Reasons }) =>
   );
 
 /** `verb` follows "will": "be contacted". */
-export function ReachSummary({ reach: { members, reached, excluded, notes }, verb }: { reach: Reach; verb: string }) {
+export function ReachSummary({
+  reach: { members, reached, excluded, notes },
+  verb,
+  noun = "member",
+}: {
+  reach: Reach;
+  verb: string;
+  noun?: string;
+}) {
   return (
     <div className={style.reach} role="status">
       <p className={style.headline}>
-        {number(reached)} of {many(members, "member")} will {verb}
+        {number(reached)} of {many(members, noun)} will {verb}
       </p>
       <ReasonList title={`${number(members - reached)} will not ${verb}`} reasons={excluded} />
       <ReasonList title="Worth checking" reasons={notes} />

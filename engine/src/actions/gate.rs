@@ -12,6 +12,7 @@ pub use forecast::{Forecast, Prediction, Refusal};
 
 use super::attempt::{ActionContext, Attempt, CustomerSnapshot};
 use super::recipients;
+use crate::batch::recipients::Recipients;
 use crate::catalog::View;
 use crate::catalog::broadcasts::withdrawal;
 use crate::catalog::consent::{Inquiry, Objection};
@@ -235,6 +236,7 @@ async fn admit_with(
             .map_err(|why| postpone(&why))?,
         false => Default::default(),
     };
+    check_resend(attempt, &customer).await?;
     if must_confirm(&customer, audience) {
         confirm(context, attempt).await?;
     }
@@ -242,6 +244,25 @@ async fn admit_with(
         context.contacts.reserve(context, attempt, sent)?;
     }
     Ok(audience)
+}
+
+/// Withdraws a broadcast's resend if the customer has opened the original while it waited.
+async fn check_resend(attempt: &Attempt, customer: &Customer) -> Result<(), AttemptResult> {
+    let (Some(name), Some(shard)) = (broadcast::of_journey(&attempt.key.journey), &attempt.shard)
+    else {
+        return Ok(());
+    };
+    let (view, workspace) = (shard.view(), &*attempt.customer.workspace);
+    let Some(broadcast) = view.workspace_or_empty(workspace).broadcasts.get(name) else {
+        return Ok(());
+    };
+    match Box::pin(Recipients::of(broadcast).needs_email(shard, workspace, customer)).await {
+        Ok(true) => Ok(()),
+        Ok(false) => Err(AttemptResult::Skipped {
+            reason: "withdrawn: the original has been opened or has bounced".to_owned(),
+        }),
+        Err(error) => Err(postpone(&error.to_string())),
+    }
 }
 
 /// The check without caps and quiet hours, for a message that was admitted and can still be called off.

@@ -278,10 +278,15 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
             Some(new) => {
                 let state = last_word(new.state().as_str_name());
                 let content = new.content.clone().unwrap_or_default();
+                let audience = if content.everyone {
+                    "the workspace"
+                } else {
+                    content.audience.as_str()
+                };
                 row.object(&new.workspace, "broadcast", &new.name)
                     .detail(format!(
-                        "{state}: template {} to at most {} members of {}",
-                        content.template, new.at_most, content.audience
+                        "{state}: template {} to at most {} members of {audience}",
+                        content.template, new.at_most
                     ))
             }
             None => row,

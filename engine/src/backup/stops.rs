@@ -189,6 +189,9 @@ fn keep_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> O
             "it was partly sent before the cluster was restored; if you resume it, members who got it after the backup will get it again",
         ),
         (None, 0) if known.is_none() => ("was scheduled", ""),
+        (None, 0) if known.is_some_and(|place| all[place].content != later.content) => {
+            ("was rescheduled", "")
+        }
         (None, 0) => return None,
     };
     let text = format!(

@@ -1,6 +1,7 @@
 //! Advances batches on the catalog's owner: has the shards make their lists, and ends a batch once all have finished.
 //! Every step starts from the catalog and is safe to repeat, so a new owner simply continues.
 
+use super::recipients::Recipients;
 use crate::bugs::{self, Bug};
 use crate::catalog::CatalogState;
 use crate::catalog::batches::{end, enrolment};
@@ -203,15 +204,24 @@ async fn attempt(
 /// Why a batch must not enrol the members that it has listed.
 fn enrolment_failure(batch: &CatalogBatch, state: &CatalogState, total: u64) -> Option<String> {
     let enrol = enrolment(batch)?;
-    let (audience, at_most) = (&enrol.audience, enrol.at_most);
-    if state.audiences.get(&batch.workspace, audience).is_none() {
+    let broadcast = state.broadcasts.get(&batch.workspace, &enrol.broadcast);
+    let recipients = Recipients::new(&enrol.audience, broadcast.map(|broadcast| &**broadcast));
+    if let Some(audience) = recipients
+        .audiences()
+        .find(|name| state.audiences.get(&batch.workspace, name).is_none())
+    {
         return Some(format!("audience {audience} has been deleted"));
     }
-    excess(audience, total, at_most, state.cluster.level)
+    excess(
+        &recipients.name(),
+        total,
+        enrol.at_most,
+        state.cluster.level,
+    )
 }
 
-/// Explains that an audience has more members than a ceiling or a list allows, if it does.
-pub fn excess(audience: &str, members: u64, at_most: u64, level: u32) -> Option<String> {
+/// Explains that a list has more members than a ceiling or the cluster allows, if it does.
+pub fn excess(list: &str, members: u64, at_most: u64, level: u32) -> Option<String> {
     let why = match limits::BATCH_EXECUTIONS {
         most if members > most && !Feature::CompactBroadcasts.is_available_at(level) => {
             format!("but a list can have at most {most} until the cluster's upgrade is finished")
@@ -219,7 +229,7 @@ pub fn excess(audience: &str, members: u64, at_most: u64, level: u32) -> Option<
         _ if members > at_most => format!("which is more than the ceiling of {at_most}"),
         _ => return None,
     };
-    Some(format!("audience {audience} has {members} members, {why}"))
+    Some(format!("{list} has {members} members, {why}"))
 }
 
 /// Ends the batches whose lists all have their results. Returns whether any batch is still at work.

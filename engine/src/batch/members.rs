@@ -4,6 +4,7 @@
 //! because their marks are merged with them.
 
 use super::list::Entry;
+use super::recipients::Recipients;
 use super::selection::SOURCE;
 use crate::audience;
 use crate::convert::value::identifier_to;
@@ -27,25 +28,25 @@ pub fn count(context: &ShardContext, workspace: &str, name: &str, revision: u64)
     (summary.computed >= revision).then(|| members.unwrap_or(0))
 }
 
-/// Checks that the shard has computed the newest revision of an audience, if it exists.
-pub(super) fn require_ready(
+/// The newest revision of the audiences that recipients depend on; 0 if none exists.
+///
+/// # Errors
+/// The shard has not computed one of them.
+pub(crate) fn ready_revision(
     context: &ShardContext,
     workspace: &str,
-    name: &str,
-) -> Result<(), String> {
-    match is_ready(context, workspace, name) {
-        true => Ok(()),
-        false => Err(format!("audience {name} is still being computed")),
+    recipients: Recipients<'_>,
+) -> Result<u64, String> {
+    let (view, mut newest) = (context.view(), 0);
+    for name in recipients.audiences() {
+        if let Some(saved) = view.workspace_or_empty(workspace).audiences.get(name) {
+            if count(context, workspace, name, saved.revision).is_none() {
+                return Err(format!("audience {name} is still being computed"));
+            }
+            newest = saved.revision.max(newest);
+        }
     }
-}
-
-/// Whether the stored memberships of an audience are those of its newest revision.
-pub(crate) fn is_ready(context: &ShardContext, workspace: &str, name: &str) -> bool {
-    let view = context.view();
-    let saved = view
-        .workspace(workspace)
-        .and_then(|w| w.audiences.get(name));
-    saved.is_none_or(|saved| count(context, workspace, name, saved.revision).is_some())
+    Ok(newest)
 }
 
 /// Visits the members, evicted ones too, with the hashes of their records. It starts at the hash `from`, and reads at least
@@ -55,16 +56,15 @@ pub(crate) fn is_ready(context: &ShardContext, workspace: &str, name: &str) -> b
 /// A record cannot be read.
 pub fn visit(
     context: &ShardContext,
-    (workspace, name): (&str, &str),
+    (workspace, recipients): (&str, Recipients<'_>),
     mut from: u64,
     until: Instant,
     mut visit: impl FnMut(u64, &CustomerState) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, String> {
-    let key = Key::of(name);
     loop {
         let now = context.env.clock.now();
         let scanned = audience::scan(context, workspace, from, PAGE, &mut |hash, record| {
-            if record.customer.audiences.is_member(key, now) {
+            if recipients.lists(context, hash, record, now)? {
                 visit(hash, record)?;
             }
             Ok(())
@@ -83,32 +83,26 @@ pub fn visit(
 pub(super) fn list(
     context: &ShardContext,
     batch: u64,
-    (workspace, name): (&str, &str),
+    (workspace, recipients): (&str, Recipients<'_>),
     until: Instant,
 ) -> Result<Vec<Entry>, String> {
-    let revision = ready_revision(context, workspace, name)?;
+    let revision = ready_revision(context, workspace, recipients)?;
     let scan = |from: u64, found: &mut Vec<u64>| {
         let add = |record: u64, _: &CustomerState| {
             found.push(record);
             Ok(())
         };
-        visit(context, (workspace, name), from, until, add)
+        visit(context, (workspace, recipients), from, until, add)
     };
     let records = context.listings.advance(batch, revision, scan)?;
     let records = records.ok_or("its members are still being listed")?;
-    if ready_revision(context, workspace, name)? != revision {
-        return Err(format!("audience {name} was edited during the listing"));
+    if ready_revision(context, workspace, recipients)? != revision {
+        return Err(format!(
+            "{} was edited during the listing",
+            recipients.name()
+        ));
     }
     Ok(records.into_iter().map(Entry::member).collect())
-}
-
-/// The newest revision of an audience, which the shard must have computed; 0 if there is no such audience.
-fn ready_revision(context: &ShardContext, workspace: &str, name: &str) -> Result<u64, String> {
-    let view = context.view();
-    let space = view.workspace(workspace);
-    let saved = space.and_then(|space| space.audiences.get(name));
-    require_ready(context, workspace, name)?;
-    Ok(saved.map_or(0, |saved| saved.revision))
 }
 
 /// The signal that starts a member's execution, and reaches no other. `due` is the time of a broadcast's email.

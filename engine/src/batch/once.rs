@@ -2,6 +2,7 @@
 //! address that it was assigned. A mark then ties its email to that address, so no merge or address change can add a copy.
 
 use super::mark::Subject;
+use super::recipients::Recipients;
 use crate::actions::gate::email_address;
 use crate::catalog::WorkspaceView;
 use sojourn_journey::broadcast::{CHANGED_RECIPIENT, SHARED_ADDRESS, of_journey};
@@ -35,15 +36,22 @@ pub(crate) fn has_moved(broadcast: &CatalogBroadcast, customer: &Customer) -> bo
         .is_some_and(|address| address.outcome(customer) != Some(BatchOutcome::Done))
 }
 
-/// Whether an audience asks about a broadcast that assigned the customer's address to another member. Only that member's
+/// Whether a chosen or excluded audience asks about a broadcast that assigned the customer's address to another member. Only that member's
 /// record shows what the address received and opened, so only they can qualify for a follow-up.
-pub fn was_represented(space: &WorkspaceView, audience: &str, customer: &Customer) -> bool {
-    space.audiences.get(audience).is_some_and(|saved| {
-        let quoted = saved.audience.when.source.split(['"', '\'']);
-        quoted
-            .filter_map(|text| subject(space.broadcasts.get(of_journey(text)?)?, customer))
-            .any(|address| address.outcome(customer) == Some(BatchOutcome::Skipped))
-    })
+pub fn was_represented(
+    space: &WorkspaceView,
+    recipients: Recipients<'_>,
+    customer: &Customer,
+) -> bool {
+    recipients
+        .audiences()
+        .filter_map(|name| space.audiences.get(name))
+        .any(|saved| {
+            let quoted = saved.audience.when.source.split(['"', '\'']);
+            quoted
+                .filter_map(|text| subject(space.broadcasts.get(of_journey(text)?)?, customer))
+                .any(|address| address.outcome(customer) == Some(BatchOutcome::Skipped))
+        })
 }
 
 /// Says that a record was assigned an address. It never equals the record's hash, and keeps only 31 bits of the address's.

@@ -1,6 +1,7 @@
 //! Answers requests about batches on a shard's owner: makes its list, and reads progress and results.
 
 use super::list::{self, Entry, PAGE_ENTRIES};
+use super::recipients::Recipients;
 use super::selection::{Operation, Snapshot};
 use super::{commit, members, once};
 use crate::backup::export::pause_merges;
@@ -40,7 +41,10 @@ pub async fn answer(
             if let Some(batch) = context.view().batches.get(batch)
                 && let Some(enrol) = enrolment(batch)
             {
-                members::require_ready(context, &batch.workspace, &enrol.audience)?;
+                let view = context.view();
+                let recipients =
+                    Recipients::of_batch(view.workspace_or_empty(&batch.workspace), enrol);
+                members::ready_revision(context, &batch.workspace, recipients)?;
             }
         }
         Step::Members(_) | Step::Unsent(_) => {
@@ -206,8 +210,9 @@ async fn select(
         if let Operation::Enrol(enrol) = &selection.operation {
             // Stopping early leaves time to answer, so that the batch's note says that it is making progress.
             let until = until.checked_sub(limits::DEADLINE).unwrap_or(until);
-            let audience = (selection.workspace.as_str(), enrol.audience.as_str());
-            return members::list(&context, batch, audience, until);
+            let (view, space) = (context.view(), selection.workspace.as_str());
+            let recipients = Recipients::of_batch(view.workspace_or_empty(space), enrol);
+            return members::list(&context, batch, (space, recipients), until);
         }
         let mut entries = Vec::new();
         let is_late = || Instant::now() >= until;

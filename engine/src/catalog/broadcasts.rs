@@ -8,6 +8,7 @@
 use super::CatalogState;
 use super::batches::{self, Batches, Control};
 use crate::batch::once;
+use crate::batch::recipients::Recipients;
 use sojourn_journey::broadcast::{LATE_AFTER, Schedule, TOO_LATE, journey_name};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::execution::Execution;
@@ -100,10 +101,10 @@ impl Broadcasts {
 }
 
 impl CatalogState {
-    /// The name of an unfinished broadcast to an audience.
+    /// The name of an unfinished broadcast that goes to an audience or excludes it.
     pub fn broadcast_using(&self, workspace: &str, audience: &str) -> Option<&str> {
         let mut unfinished = self.broadcasts.unfinished(workspace);
-        let found = unfinished.find(|b| b.content.iter().any(|c| c.audience == audience));
+        let found = unfinished.find(|b| Recipients::of(b).audiences().any(|name| name == audience));
         found.map(|broadcast| broadcast.name.as_str())
     }
 
@@ -185,6 +186,9 @@ pub(crate) fn withdrawal(
             Some("withdrawn: the address changed after the recipients were selected")
         }
         BroadcastState::Paused => None,
+        _ if Recipients::of(broadcast).excludes(customer, now) => {
+            Some("withdrawn: the customer is in an excluded audience")
+        }
         _ => is_late(broadcast, schedule(broadcast).due(customer), now).then_some(TOO_LATE),
     }
 }

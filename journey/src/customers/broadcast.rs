@@ -54,6 +54,7 @@ pub fn of_journey(journey: &str) -> Option<&str> {
 }
 
 /// The text of a broadcast's journey. It has a placeholder name, because [`journey_name`] cannot be written in a journey.
+/// `audience` is empty for a broadcast to everyone.
 pub fn journey_text(
     name: &str,
     audience: &str,
@@ -67,8 +68,10 @@ pub fn journey_text(
         format!("title: {}", quoted(&format!("Broadcast {name}"))),
         "reentry: { mode: never }".to_owned(),
         format!("entry: [{{ on: {ENROLLED} }}]"),
-        format!("exit: [{{ leaves: {} }}]", quoted(audience)),
     ];
+    if !audience.is_empty() {
+        lines.push(format!("exit: [{{ leaves: {} }}]", quoted(audience)));
+    }
     if !topic.is_empty() {
         lines.push(format!("topic: {}", quoted(topic)));
     }
@@ -92,6 +95,8 @@ pub fn journey_text(
 /// Why a member gets no email, as far as their record shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exclusion {
+    /// They are in an audience that the broadcast excludes.
+    Excluded,
     /// They have no email address.
     NoAddress,
     /// They have opted out of all messages.
@@ -104,6 +109,7 @@ impl Exclusion {
     /// The name in the API.
     pub fn code(self) -> &'static str {
         match self {
+            Exclusion::Excluded => "excluded",
             Exclusion::NoAddress => "no_address",
             Exclusion::Unsubscribed => "unsubscribed",
             Exclusion::TimePassed => "time_passed",
@@ -113,6 +119,7 @@ impl Exclusion {
     /// The explanation. Batches count their results by it.
     pub fn reason(self) -> &'static str {
         match self {
+            Exclusion::Excluded => "in an excluded audience",
             Exclusion::NoAddress => "no email address",
             Exclusion::Unsubscribed => "unsubscribed",
             Exclusion::TimePassed => crate::reason::TIME_PASSED,

@@ -3,6 +3,7 @@
 mod agreement;
 mod archive;
 mod cards;
+mod choices;
 mod enrolment;
 mod pace;
 mod review;

@@ -53,7 +53,10 @@ fn operation(batch: &v1::Batch) -> (&'static str, String, Value) {
         }
         Some(Operation::Enrol(enrol)) => (
             "enrol",
-            format!("enrol {} in {}", enrol.audience, enrol.journey),
+            match enrol.audience.as_str() {
+                "" => format!("enrol customers in {}", enrol.journey),
+                audience => format!("enrol {audience} in {}", enrol.journey),
+            },
             json!({
                 "audience": enrol.audience,
                 "journey": enrol.journey,

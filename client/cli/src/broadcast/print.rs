@@ -10,6 +10,18 @@ pub(super) fn state(broadcast: &v1::Broadcast) -> String {
     name.trim_start_matches("BROADCAST_STATE_").to_lowercase()
 }
 
+fn recipients(content: &v1::BroadcastContent) -> String {
+    let audience = if content.everyone {
+        "everyone"
+    } else {
+        content.audience.as_str()
+    };
+    match content.resend_of.as_str() {
+        "" => audience.to_owned(),
+        original => format!("{audience}, if they did not open {original}"),
+    }
+}
+
 fn to_json(broadcast: &v1::Broadcast) -> Value {
     let content = broadcast.content.clone().unwrap_or_default();
     let counts = broadcast.counts.unwrap_or_default();
@@ -19,6 +31,9 @@ fn to_json(broadcast: &v1::Broadcast) -> Value {
         "state": state(broadcast),
         "note": broadcast.note,
         "audience": content.audience,
+        "everyone": content.everyone,
+        "exclude": content.exclude,
+        "resend_of": given(content.resend_of),
         "template": content.template,
         "topic": given(content.topic),
         "at": given(content.at),
@@ -64,8 +79,9 @@ pub(super) fn broadcast(broadcast: &v1::Broadcast, output: &mut Output) {
     row("note", broadcast.note.clone());
     row(
         "audience",
-        format!("{} (at most {ceiling})", content.audience),
+        format!("{} (at most {ceiling})", recipients(&content)),
     );
+    row("excluded", content.exclude.join(", "));
     row("template", content.template);
     row("topic", content.topic);
     if content.once_per_address {
@@ -134,7 +150,11 @@ pub(super) fn list(broadcasts: &[v1::Broadcast], output: &mut Output) {
         table.row([
             broadcast.name.clone(),
             state(broadcast),
-            broadcast.content.clone().unwrap_or_default().audience,
+            broadcast
+                .content
+                .as_ref()
+                .map(recipients)
+                .unwrap_or_default(),
             show::time(Some(broadcast.starts_at)),
             broadcast.listed.map(show::count).unwrap_or_default(),
             count(counts.sent),

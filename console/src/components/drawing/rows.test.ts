@@ -45,3 +45,9 @@ test("counts belong to the action at their place, or after an edit to the one th
   expect(sent(false, "stage/open/enter/1")).toEqual([undefined, 7, 3, undefined]);
   expect(sent(true, "stage/open/enter/0")).toEqual([undefined, 7, 3, undefined]);
 });
+
+test("exits are added up over all stages, without the customers who reached an end stage", () => {
+  const [completed, exited] = [3, 4];
+  const outcomes = [exited, exited, completed].map((status) => ({ status, outcome: "lost", count: 2n }));
+  expect(figuresOf({ stages: [], flows: [], outcomes }).exited).toEqual(new Map([["lost", 4]]));
+});

@@ -61,7 +61,10 @@ const period = ({ from, to }: TimeRange) =>
   [from !== undefined && `from ${moment(from)}`, to !== undefined && `until ${moment(to)}`].filter(Boolean).join(" ");
 
 function describeSelection({ filter, operation, namedCustomers, namedExecutions }: Batch, titles: Titles): string {
-  if (operation?.operation.case === "enrol") return `Members of ${titleOf(operation.operation.value.audience)}`;
+  if (operation?.operation.case === "enrol") {
+    const { audience, broadcast } = operation.operation.value;
+    return audience === "" ? `Recipients of ${titleOf(broadcast)}` : `Members of ${titleOf(audience)}`;
+  }
   // A stage name has one title only within one journey.
   const journey = filter?.journeys.length === 1 ? filter.journeys[0] : undefined;
   const stage = (name: string) => (journey === undefined ? titleOf(name) : titles.stage(journey, name));

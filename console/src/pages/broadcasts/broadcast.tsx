@@ -1,9 +1,8 @@
-// One broadcast: its progress and results, and the controls that pause, resume or cancel it.
-import { useState } from "react";
-import { useCan } from "../../address";
-import { change, refreshAll, useRead } from "../../api";
-import { useAudiences } from "../../api/audience-list";
-import { Audiences, type Broadcast, BroadcastState } from "../../api/audiences";
+// One broadcast: its progress and results, and the controls that reschedule, pause, resume, cancel or resend it.
+import { useId, useState } from "react";
+import { go, useCan } from "../../address";
+import { call, change, refreshAll, useAnswer, useRead } from "../../api";
+import { Audiences, type Broadcast, BroadcastState, countTimeout } from "../../api/audiences";
 import { Templates } from "../../api/templates";
 import { AsCommand, Button, Decision, Notice, Page, Panel, Quiet, Shown, Time, useWho } from "../../components";
 import { EmailView } from "../../components/email/email";
@@ -14,7 +13,8 @@ import { broadcastTitle, sentence } from "../../words/states";
 import { at } from "../../words/times";
 import style from "./broadcasts.module.css";
 import { Recipients } from "./recipients";
-import { ContentRows, Progress, StateTag } from "./status";
+import { type Content, ContentRows, Progress, StateTag } from "./status";
+import { isDateTime, TimeFields } from "./steps";
 
 const controls = {
   pause: {
@@ -50,8 +50,19 @@ function ControlDialog({ workspace, broadcast, control, close }: Props & { contr
   const { name, content, listed, atMost } = broadcast;
   const { verb, done, text } = controls[control];
   const who = useWho({ why: false });
-  const members = useAudiences(workspace).data?.audiences.find((one) => one.name === content?.audience)?.members;
-  const hasOutgrown = control === "resume" && listed === undefined && members !== undefined && members > atMost;
+  const review = useAnswer(
+    ["broadcast size", useId()],
+    (signal) =>
+      call(
+        Audiences.method.previewBroadcast,
+        { workspace, content: content && { ...content, at: "", local: false } },
+        signal,
+        countTimeout,
+      ),
+    { every: false, when: control === "resume" && listed === undefined },
+  );
+  const members = review.data?.reach?.members;
+  const hasOutgrown = members !== undefined && members > atMost;
   const ceiling = useCeiling(
     members,
     `The audience now has ${many(members ?? 0, "member")}. The limit was ${number(atMost)}.`,
@@ -80,6 +91,58 @@ function ControlDialog({ workspace, broadcast, control, close }: Props & { contr
     </Decision>
   );
 }
+
+function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: Content; close: () => void }) {
+  const { name, state } = broadcast;
+  // A time with an offset, from the command line, has to be entered again.
+  const [content, setContent] = useState(old.at === "" || isDateTime(old.at) ? old : { ...old, at: "T" });
+  const who = useWho({ why: false });
+  const [now, isPaused] = [content.at === "", state === BroadcastState.PAUSED];
+  const act = async () => {
+    await change(Audiences.method.rescheduleBroadcast, {
+      workspace,
+      name,
+      at: content.at,
+      local: content.local,
+      now,
+      actor: who.actor(),
+    });
+    await refreshAll();
+  };
+  return (
+    <Decision
+      title={`Reschedule ${broadcastTitle(name)}`}
+      verb={now && !isPaused ? "Send now" : "Reschedule broadcast"}
+      ready={now || isDateTime(content.at)}
+      needs={who.needs}
+      close={close}
+      act={act}
+      done="Broadcast rescheduled"
+    >
+      <TimeFields
+        workspace={workspace}
+        content={content}
+        choose={(next) =>
+          setContent({ ...content, at: next.at ?? "", local: !!next.at && (next.local ?? content.local) })
+        }
+      />
+      {isPaused && <p>The broadcast stays paused until you resume it.</p>}
+      {who.fields}
+    </Decision>
+  );
+}
+
+const resend = (resendOf: string, { audience, everyone, exclude, template, topic }: Content) =>
+  go({
+    page: "new-broadcast",
+    step: "message",
+    resendOf,
+    audience: audience || undefined,
+    everyone,
+    exclude,
+    template,
+    topic: topic || undefined,
+  });
 
 function Results({ broadcast }: { broadcast: Broadcast }) {
   const { counts, listed, startsAt, endedAt, state } = broadcast;
@@ -115,7 +178,8 @@ function Results({ broadcast }: { broadcast: Broadcast }) {
         </dl>
         {counts.skipped > 0n && (
           <Quiet>
-            Members are skipped if they can’t be contacted, have left the audience, or the broadcast ends first.
+            Members are skipped if they can’t be contacted, are excluded, have left the audience, or the broadcast ends
+            first.
             {counts.timePassed > 0n && ` The local time had already passed for ${number(counts.timePassed)} of them.`}
           </Quiet>
         )}
@@ -185,7 +249,9 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
   const read = useRead(Audiences.method.getBroadcast, { workspace, name }, { every: isSending ? 1_000 : 5_000 });
   const broadcast = read.data;
   if (isSending !== (broadcast?.state === BroadcastState.SENDING)) setSending(!isSending);
-  const [open, setOpen] = useState<Control>();
+  const [open, setOpen] = useState<Control | "reschedule">();
+  const close = () => setOpen(undefined);
+  const { content, counts, listed, endedAt } = broadcast ?? {};
   const mayPublish = useCan("journeys.publish");
   return (
     <Page
@@ -193,19 +259,35 @@ export function BroadcastPage({ workspace, name }: { workspace: string; name: st
       named={broadcastTitle(name)}
       beside={broadcast && <StateTag broadcast={broadcast} />}
       actions={
-        broadcast &&
-        offered[broadcast.state]
-          ?.filter((control) => control !== "resume" || mayPublish)
-          .map((control) => (
-            <Button key={control} needs="executions.act" onClick={() => setOpen(control)}>
-              {controls[control].verb}…
-            </Button>
-          ))
+        broadcast && (
+          <>
+            {mayPublish && listed === undefined && endedAt === undefined && !isSending && (
+              <Button needs="executions.act" onClick={() => setOpen("reschedule")}>
+                Reschedule…
+              </Button>
+            )}
+            {mayPublish && content && endedAt !== undefined && counts && counts.sent > counts.opened && (
+              <Button needs="executions.act" onClick={() => resend(name, content)}>
+                Resend to non-openers…
+              </Button>
+            )}
+            {offered[broadcast.state]
+              ?.filter((control) => control !== "resume" || mayPublish)
+              .map((control) => (
+                <Button key={control} needs="executions.act" onClick={() => setOpen(control)}>
+                  {controls[control].verb}…
+                </Button>
+              ))}
+          </>
+        )
       }
     >
       <Shown read={read}>{(found) => <Details workspace={workspace} broadcast={found} />}</Shown>
-      {broadcast && open && (
-        <ControlDialog workspace={workspace} broadcast={broadcast} control={open} close={() => setOpen(undefined)} />
+      {broadcast && content && open === "reschedule" && (
+        <RescheduleDialog workspace={workspace} broadcast={broadcast} old={content} close={close} />
+      )}
+      {broadcast && open && open !== "reschedule" && (
+        <ControlDialog workspace={workspace} broadcast={broadcast} control={open} close={close} />
       )}
     </Page>
   );

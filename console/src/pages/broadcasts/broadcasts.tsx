@@ -39,7 +39,16 @@ function BroadcastList({ workspace }: { workspace: string }) {
       render: ({ name }) => <Link to={{ page: "broadcasts", name }}>{broadcastTitle(name)}</Link>,
     },
     { key: "state", title: "State", render: (row) => <StateTag broadcast={row} /> },
-    { key: "audience", title: "Audience", render: ({ content }) => audienceTitle(content?.audience ?? "") },
+    {
+      key: "audience",
+      title: "Audience",
+      render: ({ content }) =>
+        content?.resendOf
+          ? `Did not open ${broadcastTitle(content.resendOf)}`
+          : content?.everyone
+            ? "Everyone"
+            : audienceTitle(content?.audience ?? ""),
+    },
     {
       key: "time",
       title: "Time",
@@ -79,7 +88,7 @@ function BroadcastList({ workspace }: { workspace: string }) {
                 title="No broadcasts yet"
                 action={<NewBroadcast primary>Create a broadcast</NewBroadcast>}
               >
-                A broadcast sends one email to each member of an audience, now or at a time that you choose.
+                A broadcast sends one email to an audience or to everyone, now or at a time that you choose.
               </Empty>
             )
           }

@@ -1,7 +1,7 @@
 // Creates a broadcast in four steps. The choices are in the address, so leaving the page to write the email loses nothing.
 import { type BroadcastStep, broadcastSteps, go, type WorkspaceRoute } from "../../address";
 import { Button, Page } from "../../components";
-import { titleOf } from "../../words/states";
+import { broadcastTitle, titleOf } from "../../words/states";
 import style from "./broadcasts.module.css";
 import { Review } from "./review";
 import type { Content } from "./status";
@@ -13,16 +13,18 @@ const forms = { audience: AudienceStep, message: MessageStep, time: TimeStep };
 
 export default function NewBroadcastPage({ place }: { place: Place }) {
   const { workspace, audience = "", template = "", topic = "", at = "", local = false } = place;
-  const content: Content = { audience, template, topic, at, local: local && at !== "" };
+  const { everyone = false, exclude = [], resendOf = "" } = place;
+  const content: Content = { audience, everyone, exclude, resendOf, template, topic, at, local: local && at !== "" };
   // The first step that is incomplete, or the review.
-  const furthest = [audience !== "", template !== "", at === "" || isDateTime(at), false].indexOf(false);
+  const furthest = [everyone || audience !== "", template !== "", at === "" || isDateTime(at), false].indexOf(false);
   const index = Math.min(furthest, broadcastSteps.indexOf(place.step ?? "audience"));
   const step = broadcastSteps[index] ?? "audience";
   const show = (next: BroadcastStep | undefined) => go({ ...place, step: next });
   const back = index > 0 && <Button onClick={() => show(broadcastSteps[index - 1])}>Back</Button>;
   const Form = step === "review" ? undefined : forms[step];
+  const title = resendOf === "" ? "New broadcast" : `Resend ${broadcastTitle(resendOf)}`;
   return (
-    <Page title="New broadcast" named="New broadcast">
+    <Page title={title} named={title}>
       <div className={style.wizard}>
         <ol className={style.steps} aria-label="Steps">
           {broadcastSteps.map((one, position) => (

@@ -32,11 +32,11 @@ import { SampleError, useSample } from "./steps";
 const isName = (text: string) => /^[a-z][a-z0-9_-]{0,47}$/.test(text);
 
 /** The same email on the same day gets the same name, so that it is not sent twice by accident. */
-const proposeName = ({ template, at }: Content) =>
+const proposeName = ({ template, at, resendOf }: Content) =>
   `${template
     .toLowerCase()
     .replace(/[^a-z0-9_-]/g, "-")
-    .slice(0, 37)}-${at.slice(0, 10) || dayKey(now())}`;
+    .slice(0, resendOf ? 30 : 37)}${resendOf && "-resend"}-${at.slice(0, 10) || dayKey(now())}`;
 
 const nameTaken = (name: string) =>
   new Failed(
@@ -44,9 +44,18 @@ const nameTaken = (name: string) =>
   );
 
 function command(name: string, content: Content, atMost: bigint | undefined) {
-  const { audience, template, topic, at, local, oncePerAddress } = content;
-  const flags = Object.entries({ audience, template, topic, at, "at-most": String(atMost ?? "") });
+  const { audience, everyone, exclude, resendOf, template, topic, at, local, oncePerAddress } = content;
+  const flags = Object.entries({
+    audience,
+    "resend-of": resendOf,
+    template,
+    topic,
+    at,
+    "at-most": String(atMost ?? ""),
+  });
   const given = flags.flatMap(([flag, value]) => (value === "" ? [] : `--${flag} ${quoted(value)}`));
+  if (everyone) given.unshift("--everyone");
+  given.push(...exclude.map((one) => `--exclude ${quoted(one)}`));
   if (local) given.push("--local");
   if (oncePerAddress) given.push("--once-per-address");
   return ["sojourn broadcast send", quoted(name), ...given].join(" ");
@@ -57,8 +66,9 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
   const content = { ...choices, oncePerAddress };
   const who = useWho({ why: false });
   const [name, setName] = useState(() => proposeName(content));
-  const audience = useAudiences(workspace, 3_000).data?.audiences.find((one) => one.name === content.audience);
-  const isComputing = audience?.state === AudienceState.COMPUTING;
+  const isComputing = useAudiences(workspace, 3_000).data?.audiences.some(
+    (one) => one.state === AudienceState.COMPUTING && [content.audience, ...content.exclude].includes(one.name),
+  );
   const sample = useSample(workspace, content);
   // Each visit counts afresh.
   const read = useAnswer(
@@ -121,7 +131,7 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
             {({ warnings }) =>
               reach && (
                 <>
-                  <ReachSummary reach={reach} verb="be contacted" />
+                  <ReachSummary reach={reach} verb="be contacted" noun={content.everyone ? "customer" : "member"} />
                   <Quiet>
                     These are today’s numbers. Membership, consent and frequency caps are checked again as each email is
                     sent.

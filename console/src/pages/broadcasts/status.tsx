@@ -4,8 +4,8 @@ import { useAudienceTitles } from "../../api/audience-list";
 import { type Broadcast, type BroadcastContent, BroadcastState } from "../../api/audiences";
 import { useTopics } from "../../api/topics";
 import { type IconName, Tag, type Tone } from "../../components";
-import { number } from "../../words/numbers";
-import { titleOf } from "../../words/states";
+import { list, number } from "../../words/numbers";
+import { broadcastTitle, titleOf } from "../../words/states";
 import { day, micros, parseDay } from "../../words/times";
 import style from "./broadcasts.module.css";
 
@@ -39,7 +39,10 @@ export function Progress({ broadcast: { name, listed, counts } }: { broadcast: B
   );
 }
 
-export type Content = Pick<BroadcastContent, "audience" | "template" | "topic" | "at" | "local"> & {
+export type Content = Pick<
+  BroadcastContent,
+  "audience" | "everyone" | "exclude" | "resendOf" | "template" | "topic" | "at" | "local"
+> & {
   oncePerAddress?: boolean;
 };
 
@@ -56,15 +59,29 @@ export function timeWords({ at, local }: Pick<Content, "at" | "local">, zone: st
 
 /** The rows of a description list that say what is sent, to whom and when. */
 export function ContentRows({ workspace, content, zone }: { workspace: string; content: Content; zone: string }) {
-  const { audience, template, topic } = content;
+  const { audience, everyone, exclude, resendOf, template, topic } = content;
   const audienceTitle = useAudienceTitles(workspace);
   const topics = new Map(useTopics(workspace));
   return (
     <>
       <dt>Audience</dt>
       <dd>
-        <Link to={{ page: "audience", name: audience }}>{audienceTitle(audience)}</Link>
+        {everyone ? "Everyone" : <Link to={{ page: "audience", name: audience }}>{audienceTitle(audience)}</Link>}
       </dd>
+      {resendOf !== "" && (
+        <>
+          <dt>Only</dt>
+          <dd>
+            Those who did not open <Link to={{ page: "broadcasts", name: resendOf }}>{broadcastTitle(resendOf)}</Link>
+          </dd>
+        </>
+      )}
+      {exclude.length > 0 && (
+        <>
+          <dt>Except</dt>
+          <dd>{list(exclude.map(audienceTitle))}</dd>
+        </>
+      )}
       {content.oncePerAddress && (
         <>
           <dt>Copies</dt>

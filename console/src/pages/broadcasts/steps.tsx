@@ -1,12 +1,12 @@
 // The first three steps of a new broadcast: its audience, message and time.
 import { Link } from "../../address";
-import { call, useAnswer, useRead } from "../../api";
-import { audienceTitle, useAudiences } from "../../api/audience-list";
-import { AudienceState, listMembers } from "../../api/audiences";
+import { call, Customers, useAnswer, useRead } from "../../api";
+import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audience-list";
+import { Audiences, AudienceState, listMembers } from "../../api/audiences";
 import { Templates } from "../../api/templates";
 import { useTopics } from "../../api/topics";
 import { useWorkspace } from "../../api/workspaces";
-import { Check, Notice, Panel, Quiet, SelectField, Shown, TextField } from "../../components";
+import { Button, Check, Icon, Notice, Panel, Quiet, SelectField, Shown, TextField } from "../../components";
 import { EmailView } from "../../components/email/email";
 import { emailWithSamples } from "../../document/samples";
 import { audienceLabel } from "../../document/measure";
@@ -22,9 +22,16 @@ interface StepProps {
   choose: (choices: Partial<Content>) => void;
 }
 
+/** No audience can have this name. */
+const EVERYONE = "*";
+
 export function AudienceStep({ workspace, content, choose }: StepProps) {
   const read = useAudiences(workspace, 5_000);
+  const { everyone, exclude, resendOf } = content;
+  const titleFor = useAudienceTitles(workspace);
+  const without = (name: string) => exclude.filter((other) => other !== name);
   const chosen = read.data?.audiences.find(({ name }) => name === content.audience);
+  const others = read.data?.audiences.filter((one) => one !== chosen && !exclude.includes(one.name)) ?? [];
   return (
     <Panel title="Who gets it?">
       <Shown read={read} lines={2}>
@@ -33,20 +40,59 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
             <SelectField
               label="Audience"
               hint={chosen && `Condition: ${audienceLabel(chosen.when)}`}
-              value={chosen?.name ?? ""}
-              onChange={({ target }) => choose({ audience: target.value })}
+              value={everyone ? EVERYONE : (chosen?.name ?? "")}
+              onChange={({ target: { value } }) =>
+                choose({
+                  everyone: value === EVERYONE,
+                  audience: value === EVERYONE ? undefined : value,
+                  exclude: without(value),
+                })
+              }
             >
               <option value="" disabled>
-                {audiences.length > 0 ? "Choose an audience" : "No audiences yet"}
+                Choose an audience
               </option>
+              <option value={EVERYONE}>Everyone</option>
               {audiences.map((one) => (
                 <option key={one.name} value={one.name}>
                   {audienceTitle(one)} ({one.state === AudienceState.READY ? many(one.members, "member") : "computing"})
                 </option>
               ))}
             </SelectField>
+            {others.length > 0 && (
+              <SelectField
+                label="Exclude (optional)"
+                value=""
+                onChange={({ target }) => choose({ exclude: [...exclude, target.value] })}
+              >
+                <option value="" disabled>
+                  Choose an audience to leave out
+                </option>
+                {others.map((one) => (
+                  <option key={one.name} value={one.name}>
+                    {audienceTitle(one)}
+                  </option>
+                ))}
+              </SelectField>
+            )}
+            {exclude.length > 0 && (
+              <div className={style.buttons}>
+                Except
+                {exclude.map((name) => (
+                  <Button
+                    key={name}
+                    small
+                    aria-label={`Stop excluding ${titleFor(name)}`}
+                    onClick={() => choose({ exclude: without(name) })}
+                  >
+                    {titleFor(name)} <Icon name="close" size={12} />
+                  </Button>
+                ))}
+              </div>
+            )}
             <p>
-              The email goes to whoever is a member when sending starts.{" "}
+              {resendOf !== "" && "Only those who were sent the original and have not opened it get this email. "}
+              Recipients are selected when sending starts, and anyone who has unsubscribed is skipped.{" "}
               <Link to={{ page: "audience-editor" }}>Create an audience</Link>
             </p>
           </div>
@@ -57,11 +103,14 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
 }
 
 /** The email as one of the members would get it. */
-export function useSample(workspace: string, { audience, template }: Content) {
+export function useSample(workspace: string, { audience, everyone, template }: Content) {
   return useAnswer(
     ["broadcast sample", workspace, audience, template],
     async (signal) => {
-      const customer = (await listMembers(workspace, audience, { most: 1, signal })).items[0]?.identifiers[0];
+      const [first] = everyone
+        ? (await call(Customers.method.list, { workspace, pageSize: 1 }, signal)).customers
+        : (await listMembers(workspace, audience, { most: 1, signal })).items;
+      const customer = first?.identifiers[0];
       const who = customer ? { customer } : { attributes: JSON.stringify({ email: "sample@example.org" }) };
       const preview = await call(Templates.method.preview, { workspace, name: template, ...who }, signal);
       // The sample customer has no attributes, which says nothing about real members.
@@ -88,7 +137,12 @@ export function MessageStep({ workspace, content, choose }: StepProps) {
   const read = useRead(Templates.method.list, { workspace });
   const templates = read.data?.templates.filter(({ isLayout, language }) => !isLayout && !language) ?? [];
   const topics = useTopics(workspace);
-  const { template, topic } = content;
+  const { template, topic, resendOf } = content;
+  const original = useRead(
+    Audiences.method.getBroadcast,
+    { workspace, name: resendOf },
+    { every: false, when: resendOf !== "" },
+  );
   return (
     <Panel title="What do they get?">
       <Shown read={read} lines={2}>
@@ -97,6 +151,9 @@ export function MessageStep({ workspace, content, choose }: StepProps) {
             <div className={style.pair}>
               <SelectField
                 label="Template"
+                hint={
+                  resendOf === "" ? undefined : "To try another subject, duplicate the template and choose the copy."
+                }
                 value={template}
                 onChange={({ target }) => choose({ template: target.value })}
               >
@@ -116,7 +173,7 @@ export function MessageStep({ workspace, content, choose }: StepProps) {
                   value={topic}
                   onChange={({ target }) => choose({ topic: target.value || undefined })}
                 >
-                  <option value="">None</option>
+                  {!original.data?.content?.topic && <option value="">None</option>}
                   {topics.map(([id, title]) => (
                     <option key={id} value={id}>
                       {title}
@@ -163,7 +220,13 @@ export function MessagePreview({ workspace, content }: Omit<StepProps, "choose">
 export const isDateTime = (text: string) =>
   /^.{10}T\d\d:\d\d(?::\d\d)?$/.test(text) && parseDay(text.slice(0, 10)) !== undefined;
 
-export function TimeStep({ workspace, content, choose }: StepProps) {
+export const TimeStep = (props: StepProps) => (
+  <Panel title="When is it sent?">
+    <TimeFields {...props} />
+  </Panel>
+);
+
+export function TimeFields({ workspace, content, choose }: StepProps) {
   const zone = useWorkspace(workspace).data?.workspace?.timeZone || "UTC";
   const { at, local } = content;
   const [date = "", time = ""] = at.split("T");
@@ -171,49 +234,47 @@ export function TimeStep({ workspace, content, choose }: StepProps) {
     choose({ local: isLocal, at: at || `${dayKey(micros(Date.now() + 86_400_000))}T09:00` });
   const radio = { type: "radio", name: "time" };
   return (
-    <Panel title="When is it sent?">
-      <div className={style.stack}>
-        <div className={style.options} role="radiogroup" aria-label="Time to send">
-          <Check
-            {...radio}
-            label="Immediately"
-            checked={at === ""}
-            onChange={() => choose({ at: undefined, local: undefined })}
+    <div className={style.stack}>
+      <div className={style.options} role="radiogroup" aria-label="Time to send">
+        <Check
+          {...radio}
+          label="Immediately"
+          checked={at === ""}
+          onChange={() => choose({ at: undefined, local: undefined })}
+        />
+        <Check
+          {...radio}
+          label="At the same moment for everyone"
+          hint={`In the workspace’s time zone, ${zone}.`}
+          checked={at !== "" && !local}
+          onChange={() => schedule(false)}
+        />
+        <Check
+          {...radio}
+          label="At each customer’s local time"
+          hint={`By their attribute time_zone or timezone, or else in ${zone}.`}
+          checked={local}
+          onChange={() => schedule(true)}
+        />
+      </div>
+      {at !== "" && (
+        <div className={style.pair}>
+          <TextField
+            type="date"
+            label="Date"
+            value={date}
+            onChange={({ target }) => choose({ at: `${target.value}T${time}` })}
           />
-          <Check
-            {...radio}
-            label="At the same moment for everyone"
-            hint={`In the workspace’s time zone, ${zone}.`}
-            checked={at !== "" && !local}
-            onChange={() => schedule(false)}
-          />
-          <Check
-            {...radio}
-            label="At each customer’s local time"
-            hint={`By their attribute time_zone or timezone, or else in ${zone}.`}
-            checked={local}
-            onChange={() => schedule(true)}
+          <TextField
+            type="time"
+            label="Time of day"
+            value={time}
+            onChange={({ target }) => choose({ at: `${date}T${target.value}` })}
           />
         </div>
-        {at !== "" && (
-          <div className={style.pair}>
-            <TextField
-              type="date"
-              label="Date"
-              value={date}
-              onChange={({ target }) => choose({ at: `${target.value}T${time}` })}
-            />
-            <TextField
-              type="time"
-              label="Time of day"
-              value={time}
-              onChange={({ target }) => choose({ at: `${date}T${target.value}` })}
-            />
-          </div>
-        )}
-        {isDateTime(at) && <p>{timeWords(content, zone)}.</p>}
-        <Quiet>Quiet hours and frequency caps still apply.</Quiet>
-      </div>
-    </Panel>
+      )}
+      {isDateTime(at) && <p>{timeWords(content, zone)}.</p>}
+      <Quiet>Quiet hours and frequency caps still apply.</Quiet>
+    </div>
   );
 }

@@ -241,7 +241,7 @@ impl Relay {
     }
 
     /// Whether opens and clicks are tracked.
-    pub(super) fn tracks(&self) -> bool {
+    pub fn tracks(&self) -> bool {
         self.config.tracking
     }
 

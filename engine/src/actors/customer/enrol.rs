@@ -4,6 +4,7 @@ use super::AwakeCustomer;
 use super::batch::with_marks;
 use super::draft::Response;
 use crate::batch::mark::Subject;
+use crate::batch::recipients::Recipients;
 use crate::batch::{members, once};
 use crate::catalog::broadcasts::{is_late, schedule};
 use crate::catalog::{View, WorkspaceView};
@@ -11,8 +12,7 @@ use crate::linking::Answer;
 use crate::messages;
 use crate::request::{Input, Reply};
 use crate::shard::customer::CustomerState;
-use sojourn_journey::audience::Key;
-use sojourn_journey::broadcast::{SHARED_ADDRESS, TOO_LATE};
+use sojourn_journey::broadcast::{Exclusion, SHARED_ADDRESS, TOO_LATE};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::identifier::ExecutionId;
@@ -49,8 +49,12 @@ fn exclusion(
     customer: &Customer,
     now: Time,
 ) -> Option<&'static str> {
-    if !customer.audiences.is_member(Key::of(&enrol.audience), now) {
+    let recipients = Recipients::of_batch(space, enrol);
+    if !recipients.is_member(customer, now) {
         return Some("no longer in the audience");
+    }
+    if recipients.excludes(customer, now) {
+        return Some(Exclusion::Excluded.reason());
     }
     let broadcast = space.broadcasts.get(&enrol.broadcast)?;
     let schedule = schedule(broadcast);
@@ -73,7 +77,7 @@ impl AwakeCustomer {
             .filter(|broadcast| once::is_once_per_address(broadcast))?
             .batch;
         let address = once::address_hash(customer)?;
-        if once::was_represented(space, &enrol.audience, customer) {
+        if once::was_represented(space, Recipients::of_batch(space, enrol), customer) {
             return Some(SHARED_ADDRESS);
         }
         let state = self.context.state.lock();
@@ -133,7 +137,12 @@ impl AwakeCustomer {
             return Ok(answer.into());
         }
         if space.pause(&enrol.journey).entries_wait
-            || !members::is_ready(&self.context, &batch.workspace, &enrol.audience)
+            || members::ready_revision(
+                &self.context,
+                &batch.workspace,
+                Recipients::of_batch(space, enrol),
+            )
+            .is_err()
         {
             return Ok(Answer::Busy.into());
         }

@@ -19,6 +19,9 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
             .filter(|w| w.formats == to.formats && old.rules == view.rules);
         let before = earlier.and_then(|w| w.journeys.get(&name));
         let record = earlier.and_then(|w| w.broadcasts.get(&broadcast.name));
+        // Rescheduling can change the journey's text.
+        let before =
+            before.filter(|_| record.is_some_and(|old| old.journey_text == broadcast.journey_text));
         let journey = match before.zip(record) {
             Some((before, record)) if Arc::ptr_eq(record, broadcast) => before.clone(),
             _ => {

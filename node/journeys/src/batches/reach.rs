@@ -8,6 +8,7 @@ use crate::limits;
 use sojourn_engine::batch::coordinator::{Cluster, excess};
 use sojourn_engine::batch::members;
 use sojourn_engine::batch::once::{self, is_once_per_address};
+use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::batches::enrolment;
 use sojourn_engine::owner::Shard;
@@ -48,6 +49,30 @@ pub(crate) fn request(
     })
 }
 
+/// A request to review a broadcast's recipients.
+pub(crate) fn of_broadcast(
+    state: &CatalogState,
+    broadcast: &CatalogBroadcast,
+) -> Result<CountMembers, Status> {
+    let mut revision = 0;
+    for audience in Recipients::of(broadcast).audiences() {
+        revision = request(state, &broadcast.workspace, audience)?
+            .revision
+            .max(revision);
+    }
+    Ok(CountMembers {
+        workspace: broadcast.workspace.clone(),
+        audience: broadcast.content.clone().unwrap_or_default().audience,
+        revision,
+        broadcast: Some(broadcast.clone()),
+        ..CountMembers::default()
+    })
+}
+
+pub(super) fn recipients(wanted: &CountMembers) -> Recipients<'_> {
+    Recipients::new(&wanted.audience, wanted.broadcast.as_ref())
+}
+
 /// Adds up the counts of all shards.
 ///
 /// # Errors
@@ -77,7 +102,7 @@ async fn gather(
     let start = Instant::now();
     let give_up = start + READY_WITHIN.min(within / 3);
     let unfinished = |state: &str| {
-        let text = format!("audience {} is still being {state}", wanted.audience);
+        let text = format!("{} is still being {state}", recipients(wanted).name());
         with_reason(Code::FailedPrecondition, "computing", text)
     };
     let ask = |shard: u32, from: u64| {
@@ -154,16 +179,13 @@ pub(super) async fn choices(
     batch: &CatalogBatch,
 ) -> Result<Vec<Vec<u64>>, Status> {
     let (state, space) = (api.catalog.state(), &batch.workspace);
-    let found = enrolment(batch)
-        .and_then(|enrol| Some((enrol, state.broadcasts.get(space, &enrol.broadcast)?)));
-    let Some((enrol, broadcast)) = found.filter(|(_, broadcast)| is_once_per_address(broadcast))
-    else {
+    let found = enrolment(batch).and_then(|enrol| state.broadcasts.get(space, &enrol.broadcast));
+    let Some(broadcast) = found.filter(|broadcast| is_once_per_address(broadcast)) else {
         return Ok(Vec::new());
     };
     let wanted = CountMembers {
-        broadcast: Some(CatalogBroadcast::clone(broadcast)),
         batch: batch.number,
-        ..request(&state, space, &enrol.audience)?
+        ..of_broadcast(&state, broadcast)?
     };
     // Another attempt would commit the lists again, so the count continues for as long as it is needed.
     let may_continue = || {
@@ -187,10 +209,14 @@ pub(super) async fn choices(
 pub(crate) async fn check_ceiling(
     api: &BatchesService,
     call: &CallContext,
-    wanted: CountMembers,
+    mut wanted: CountMembers,
     at_most: u64,
 ) -> Result<(), Status> {
-    let name = wanted.audience.clone();
+    let name = recipients(&wanted).name();
+    match recipients(&wanted).is_audience() {
+        true => wanted.broadcast = None,
+        false => wanted.only_total = true,
+    }
     let members = count(api, call, wanted).await?.members;
     let Some(why) = excess(&name, members, at_most, api.catalog.state().cluster.level) else {
         return Ok(());

@@ -2,8 +2,10 @@
 //! taking its messages through the gate.
 
 use super::counts::add;
+use super::reach::recipients;
 use crate::limits;
 use sojourn_engine::actions::gate::{Forecast, Prediction, Refusal};
+use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::batch::{members, once};
 use sojourn_engine::catalog::broadcasts::{deadline, schedule};
 use sojourn_engine::clock;
@@ -55,6 +57,9 @@ pub(super) fn scan(
                 return Ok(());
             }
             answer.total += 1;
+            if wanted.only_total {
+                return Ok(());
+            }
             let member = Forecast {
                 context: &api.actions,
                 shard: &shard.context,
@@ -78,7 +83,7 @@ pub(super) fn scan(
             Ok(())
         };
         // With no time left, this reads one page.
-        let audience = (wanted.workspace.as_str(), wanted.audience.as_str());
+        let audience = (wanted.workspace.as_str(), recipients(wanted));
         match members::visit(&shard.context, audience, from, Instant::now(), review)? {
             Some(next)
                 if Instant::now() < until
@@ -189,12 +194,14 @@ impl<'a> Broadcast<'a> {
         let (customer, due) = (member.customer, self.schedule.due(member.customer));
         let at = due.max(member.at);
         let active = customer.runs.iter().filter(|run| run.is_active());
-        let prediction = if let Some(why) = self.schedule.exclusion(customer, member.at) {
+        let prediction = if Recipients::of(self.record).excludes(customer, member.at) {
+            Err(Exclusion::Excluded.into())
+        } else if let Some(why) = self.schedule.exclusion(customer, member.at) {
             Err(why.into())
         } else if self.content.once_per_address
             && once::was_represented(
                 member.shard.view().workspace_or_empty(member.workspace),
-                &self.content.audience,
+                Recipients::of(self.record),
                 customer,
             )
         {

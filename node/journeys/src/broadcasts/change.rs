@@ -1,6 +1,6 @@
-//! Previews, sends, pauses, resumes and cancels broadcasts, on the catalog's owner.
+//! Previews, sends, reschedules, pauses, resumes and cancels broadcasts, on the catalog's owner.
 
-use super::{find, read};
+use super::{find, read, resend};
 use crate::batches::change::{accepts_work, rate_or_default};
 use crate::batches::read::committed;
 use crate::batches::validate::authorize_sending;
@@ -8,6 +8,7 @@ use crate::batches::{BatchesService, reach};
 use crate::journeys::JourneysService;
 use crate::limits;
 use sojourn_engine::actions::email::template::is_layout;
+use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::broadcasts::Step;
 use sojourn_engine::clock;
@@ -39,17 +40,34 @@ fn check_name(name: &str) -> Result<(), Status> {
     Err(invalid_field("name", expected))
 }
 
-/// Checks that a broadcast's audience and template exist, and returns the field that names a missing one.
+/// Checks that a broadcast's audiences and template exist, and returns the field that names a missing one.
 fn check_names(
     state: &CatalogState,
     space: &str,
     content: &v1::BroadcastContent,
 ) -> Result<(), (&'static str, String)> {
     let (audience, template) = (&content.audience, &content.template);
-    if state.audiences.get(space, audience).is_none() {
+    if content.everyone && !audience.is_empty() {
         return Err((
             "content.audience",
-            format!("there is no audience {audience:?}"),
+            "expected either an audience or everyone".to_owned(),
+        ));
+    }
+    if let Some(name) = Recipients::from(content)
+        .audiences()
+        .find(|name| state.audiences.get(space, name).is_none())
+    {
+        let field = if name == audience {
+            "content.audience"
+        } else {
+            "content.exclude"
+        };
+        return Err((field, format!("there is no audience {name:?}")));
+    }
+    if content.exclude.contains(audience) {
+        return Err((
+            "content.exclude",
+            format!("audience {audience} is both chosen and excluded"),
         ));
     }
     let why = match state.templates.get(space, template) {
@@ -63,6 +81,7 @@ fn check_names(
 /// Validates a broadcast, and returns the part of its record that follows from its content, with warnings about the email.
 async fn prepare(
     api: &BatchesService,
+    call: &CallContext,
     state: &CatalogState,
     space: &str,
     name: &str,
@@ -72,6 +91,11 @@ async fn prepare(
     if content.once_per_address {
         api.require(Feature::OncePerAddress)?;
     }
+    if !Recipients::from(content).is_audience() || !content.exclude.is_empty() {
+        api.require(Feature::BroadcastChoices)?;
+    }
+    let resend_warning =
+        Box::pin(resend::check(api, call, state, space, &content.resend_of)).await?;
     if !content.topic.is_empty() {
         let policy = api
             .actions
@@ -121,7 +145,9 @@ async fn prepare(
         state: v1::BroadcastState::Sending.into(),
         ..CatalogBroadcast::default()
     };
-    let warnings = warnings.map(|warning| warning.message);
+    let warnings = warnings
+        .map(|warning| warning.message)
+        .chain(resend_warning);
     Ok((record, warnings.chain(address_warning(content)).collect()))
 }
 
@@ -131,12 +157,11 @@ pub(super) async fn preview(
     request: &v1::PreviewBroadcastRequest,
 ) -> Result<v1::PreviewBroadcastResponse, Status> {
     let space = workspace(&request.workspace)?;
-    let content = request.content.clone().unwrap_or_default();
     let state = committed(api, call).await?;
-    let (record, warnings) = prepare(api, &state, space, "preview", &content).await?;
-    let mut wanted = reach::request(&state, space, &content.audience)?;
-    let (starts_at, time_zone) = (record.starts_at, record.time_zone.clone());
-    wanted.broadcast = Some(record);
+    let content = resend::complete(&state, space, request.content.as_ref())?;
+    let (record, warnings) = prepare(api, call, &state, space, "preview", &content).await?;
+    let wanted = reach::of_broadcast(&state, &record)?;
+    let (starts_at, time_zone) = (record.starts_at, record.time_zone);
     Ok(v1::PreviewBroadcastResponse {
         reach: Some(reach::count(api, call, wanted).await?),
         starts_at,
@@ -159,7 +184,7 @@ pub(super) async fn send(
         state.broadcasts.get(space, name).is_none() && create(api, call, &state, request).await?;
     let state = api.catalog.state();
     let found = find(&state, space, name)?;
-    if found.content != request.content {
+    if found.content != Some(resend::complete(&state, space, request.content.as_ref())?) {
         let text = format!(
             "broadcast {name} already exists with another audience, message or time, and a name is sent only once; choose a new name"
         );
@@ -186,8 +211,8 @@ async fn create(
     request: &v1::SendBroadcastRequest,
 ) -> Result<bool, Status> {
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
-    let content = request.content.clone().unwrap_or_default();
-    let (record, _) = prepare(api, state, space, &request.name, &content).await?;
+    let content = resend::complete(state, space, request.content.as_ref())?;
+    let (record, _) = prepare(api, call, state, space, &request.name, &content).await?;
     let record = CatalogBroadcast {
         at_most: request.at_most,
         rate: rate_or_default(request.rate)?,
@@ -195,7 +220,7 @@ async fn create(
         ..record
     };
     accepts_work(api)?;
-    let wanted = reach::request(state, space, &content.audience)?;
+    let wanted = reach::of_broadcast(state, &record)?;
     reach::check_ceiling(api, call, wanted, request.at_most).await?;
     let mut is_new = false;
     let add = |state: &CatalogState| {
@@ -229,6 +254,56 @@ fn check_room(state: &CatalogState, space: &str) -> Result<(), String> {
         ));
     }
     Ok(())
+}
+
+pub(super) async fn reschedule(
+    api: &BatchesService,
+    call: &CallContext,
+    request: &v1::RescheduleBroadcastRequest,
+) -> Result<v1::Broadcast, Status> {
+    let (space, by, name) = (
+        workspace(&request.workspace)?,
+        actor(&request.actor)?,
+        &request.name,
+    );
+    check_name(name)?;
+    authorize_sending(api, call, rpc::audiences::RescheduleBroadcast::PATH, space)?;
+    if request.now != request.at.is_empty() {
+        return Err(invalid_field("at", "expected either a time or `now`"));
+    }
+    accepts_work(api)?;
+    let state = committed(api, call).await?;
+    let content = v1::BroadcastContent {
+        at: request.at.clone(),
+        local: request.local,
+        ..find(&state, space, name)?
+            .content
+            .clone()
+            .unwrap_or_default()
+    };
+    let (new, _) = prepare(api, call, &state, space, name, &content).await?;
+    let replace = |state: &CatalogState| match state.broadcasts.get(space, name) {
+        Some(old) if old.ended_at.is_some() => Err(format!("broadcast {name} has already ended")),
+        Some(old) if old.batch == 0 => Ok(Some(Change::Broadcast(BroadcastChange {
+            broadcast: Some(CatalogBroadcast {
+                content: new.content.clone(),
+                starts_at: new.starts_at,
+                time_zone: new.time_zone.clone(),
+                journey_text: new.journey_text.clone(),
+                ..CatalogBroadcast::clone(old)
+            }),
+            batch: None,
+        }))),
+        Some(old) if old.content != new.content => Err(format!(
+            "broadcast {name} has already started; you can still pause or cancel it"
+        )),
+        // A repeated request may find that the first one has started it.
+        _ => Ok(None),
+    };
+    let changed = api.catalog.change(by, call.left(), replace).await;
+    changed.map_err(errors::not_changed)?;
+    let state = api.catalog.state();
+    read::one(api, call, &state, find(&state, space, name)?).await
 }
 
 pub(super) async fn pause(

@@ -10,6 +10,7 @@ use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::broadcasts::{Step, is_due, is_late, schedule};
 use sojourn_engine::clock;
 use sojourn_journey::broadcast::journey_name;
+use sojourn_journey::feature::Feature;
 use sojourn_journey::time::Time;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::jobs::OwnerLoop;
@@ -99,13 +100,22 @@ async fn has_no_emails(api: &BatchesService, broadcast: &CatalogBroadcast) -> bo
 
 /// Takes a step, unless the broadcast has changed since it was read.
 async fn take(api: &BatchesService, read: &CatalogBroadcast, step: Step) {
+    let tracked = api.require(Feature::BroadcastChoices).is_ok()
+        && api
+            .actions
+            .relay_for(&read.workspace)
+            .is_some_and(|relay| relay.tracks());
     let prepare = |state: &CatalogState| {
         let stored = state.broadcasts.get(&read.workspace, &read.name);
         if stored.is_none_or(|stored| **stored != *read) {
             return Ok(None);
         }
+        let mut broadcast = read.clone();
+        if matches!(step, Step::Start) {
+            broadcast.tracked = tracked;
+        }
         Ok(step
-            .apply(read, &state.batches, clock::wall())?
+            .apply(&broadcast, &state.batches, clock::wall())?
             .map(Change::Broadcast))
     };
     if let Err(error) = api

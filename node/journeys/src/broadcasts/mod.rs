@@ -5,6 +5,7 @@ mod job;
 mod progress;
 mod read;
 mod register;
+mod resend;
 
 pub(crate) use register::register;
 

@@ -14,6 +14,7 @@ pub(crate) fn register(registry: &mut Registry<'_>, service: &BatchesService) {
         ListBroadcasts => read::list, CatalogOwner, JourneysRead, needs Audiences, limit SMALL_MESSAGE_BYTES;
         PauseBroadcast => change::pause, CatalogOwner, ExecutionsAct, needs Audiences, limit SMALL_MESSAGE_BYTES;
         ResumeBroadcast => change::resume, CatalogOwner, ExecutionsAct, needs Audiences, limit SMALL_MESSAGE_BYTES;
+        RescheduleBroadcast => change::reschedule, CatalogOwner, ExecutionsAct, needs BroadcastChoices, limit SMALL_MESSAGE_BYTES;
         CancelBroadcast => change::cancel, CatalogOwner, ExecutionsAct, needs Audiences, limit SMALL_MESSAGE_BYTES;
     });
     registry.add_job(Job::restartable("broadcasts", service, job::run));

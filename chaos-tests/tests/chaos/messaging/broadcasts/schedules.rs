@@ -22,7 +22,7 @@ async fn until_alert(client: &Client, kind: AlertKind) -> Result<wire::Alert> {
 }
 
 /// The wall clock time in a zone, some seconds from now.
-fn soon(zone: &str, seconds: i64) -> Result<String> {
+pub(super) fn soon(zone: &str, seconds: i64) -> Result<String> {
     let time = jiff::Timestamp::now() + jiff::SignedDuration::from_secs(seconds);
     Ok(time.in_tz(zone)?.strftime("%Y-%m-%dT%H:%M:%S").to_string())
 }

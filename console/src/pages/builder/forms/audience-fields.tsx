@@ -20,7 +20,7 @@ import { Offset } from "./offset";
 import { signalsAt, useFields } from "./use-fields";
 
 const variableTypes: Partial<Record<string, FieldType>> = {
-  string: "text",
+  text: "text",
   number: "number",
   bool: "boolean",
   time: "date",

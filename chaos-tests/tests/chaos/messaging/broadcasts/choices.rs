@@ -1,0 +1,207 @@
+//! Broadcasts that go to everyone, exclude audiences, resend another or are rescheduled.
+
+use super::schedules::soon;
+use super::{
+    SEND, WITHIN, add_members, address, addresses, recipients, run, sent, set, setup, shop,
+    until_news,
+};
+use crate::customers::merges::link_identifiers;
+use crate::journeys::batches::words;
+use crate::support::mailing::Shop;
+use crate::support::says;
+use anyhow::{Context, Result, ensure};
+use serde_json::json;
+use sojourn_chaos_tests::http;
+use sojourn_chaos_tests::wait::until;
+use std::time::Duration;
+
+/// Loads a tracking URL in a member's latest email, and waits until its broadcast has counted that.
+async fn read(shop: &Shop, broadcast: &str, member: usize, path: &str) -> Result<()> {
+    let before = shop
+        .client
+        .broadcast(broadcast)
+        .await?
+        .counts
+        .unwrap_or_default()
+        .opened;
+    let mail = shop
+        .relay
+        .got()
+        .into_iter()
+        .rfind(|mail| mail.to == address(member));
+    let html = mail.context("an email")?.part("text/html");
+    let url = &html[html.find(path).context("a tracking URL")?..];
+    http::ask(
+        shop.server.http_address(),
+        url.split('"').next().unwrap_or_default(),
+    )
+    .await?;
+    until("the open is counted", WITHIN, async || {
+        Ok(shop
+            .client
+            .broadcast(broadcast)
+            .await?
+            .counts
+            .filter(|counts| counts.opened > before)
+            .map(drop))
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn everyone_gets_a_broadcast_unless_they_are_excluded_before_it_leaves() -> Result<()> {
+    let (shop, cli) = shop(setup(), 2).await?;
+    let client = &shop.client;
+    for n in 2..5 {
+        set(
+            client,
+            &format!("email={}", address(n)),
+            json!({ "plan": "free" }),
+        )
+        .await?;
+    }
+    let send = "broadcast send news --everyone --template news --exclude pro";
+    let review = cli.json(&words(send)).await?;
+    ensure!(
+        review["members"] == 5
+            && review["reached"] == 3
+            && review["excluded"][0]["code"] == "excluded",
+        "{review}"
+    );
+    for (line, problem) in [
+        (format!("{send} --at-most 4"), "has 5 members"),
+        (format!("{send} --exclude typo"), "no audience"),
+        (format!("{SEND} --exclude pro"), "chosen and excluded"),
+    ] {
+        says(&run(&cli, 1, &line).await?, problem)?;
+    }
+    run(&cli, 0, "sending pause --reason test").await?;
+    run(&cli, 0, &format!("{send} --at-most 5 --once-per-address")).await?;
+    until_news(client, "they have entered", |_, counts| counts.entered == 3).await?;
+    says(&run(&cli, 1, "audience delete pro").await?, "news")?;
+    let resend = "broadcast send again --resend-of news --at-most 5";
+    says(&run(&cli, 1, resend).await?, "has not ended")?;
+    add_members(client, 2..3).await?;
+    run(&cli, 0, "sending resume").await?;
+    ensure!(sent(client).await?.skipped == 3);
+    ensure!(recipients(&shop.relay) == addresses(3..5));
+    says(&run(&cli, 1, resend).await?, "no tracked opens")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_resend_reaches_only_those_who_got_the_email_and_have_not_read_it() -> Result<()> {
+    let tracked = setup()
+        .env("SOJOURN_EMAIL__TRACKING", "true")
+        .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
+    let (shop, cli) = shop(tracked, 7).await?;
+    let client = &shop.client;
+    link_identifiers(client).await?;
+    client
+        .put_contact_policy("topics: [{ topic: letters }]", "ann")
+        .await?;
+    run(
+        &cli,
+        0,
+        &format!("{SEND} --topic letters --at-most 7 --wait"),
+    )
+    .await?;
+    let resend = "broadcast send again --resend-of news";
+    ensure!(cli.json(&words(resend)).await?["reached"] == 7);
+
+    // 0 opens, 1 clicks, 2 turns out to be 0, 3 leaves the topic, and 7 is new.
+    read(&shop, "news", 0, "/mail/o/").await?;
+    read(&shop, "news", 1, "/mail/c/").await?;
+    run(
+        &cli,
+        0,
+        "customer merge email=c0@example.org --into email=c2@example.org --reason test",
+    )
+    .await?;
+    run(
+        &cli,
+        0,
+        "customer unsubscribe email=c3@example.org --topic letters",
+    )
+    .await?;
+    add_members(client, 7..8).await?;
+    let review = cli.json(&words(resend)).await?;
+    ensure!(review["members"] == 4 && review["reached"] == 3, "{review}");
+
+    // 4 opens the original while the resend waits.
+    run(&cli, 0, "sending pause --reason test").await?;
+    run(&cli, 0, &format!("{resend} --at-most 4")).await?;
+    until("they have entered", WITHIN, async || {
+        Ok(client
+            .broadcast("again")
+            .await?
+            .counts
+            .filter(|counts| counts.entered == 4))
+    })
+    .await?;
+    read(&shop, "news", 4, "/mail/o/").await?;
+    run(&cli, 0, "sending resume").await?;
+    says(
+        &run(&cli, 0, &format!("{resend} --at-most 4 --wait")).await?,
+        "not sent again",
+    )?;
+    ensure!(recipients(&shop.relay) == addresses((0..7).chain([5, 6])));
+
+    // Opening the resend counts too.
+    read(&shop, "again", 5, "/mail/o/").await?;
+    run(
+        &cli,
+        0,
+        "broadcast send last --resend-of news --at-most 2 --wait",
+    )
+    .await?;
+    ensure!(recipients(&shop.relay) == addresses((0..7).chain([5, 6, 6])));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_broadcast_can_be_rescheduled_until_it_starts() -> Result<()> {
+    let (shop, cli) = shop(setup().with_faults(), 2).await?;
+    let client = &shop.client;
+    set(
+        client,
+        "email=c1@example.org",
+        json!({ "time_zone": "America/Lima" }),
+    )
+    .await?;
+    run(
+        &cli,
+        0,
+        &format!("{SEND} --at {} --at-most 2", soon("UTC", 3_600)?),
+    )
+    .await?;
+    let reschedule = "broadcast reschedule news";
+    says(
+        &run(&cli, 1, &format!("{reschedule} --at 2020-01-01T09:00")).await?,
+        "has already passed",
+    )?;
+    run(
+        &cli,
+        0,
+        &format!("{reschedule} --at 2099-01-01T09:00 --local"),
+    )
+    .await?;
+    shop.server.faults()?.skip(Duration::from_secs(7_200))?;
+    says(&run(&cli, 0, "broadcast show news").await?, "scheduled")?;
+
+    // It stays local, so Lima's turn comes five hours after UTC's.
+    run(
+        &cli,
+        0,
+        &format!("{reschedule} --at {}", soon("UTC", 10_800)?),
+    )
+    .await?;
+    until_news(client, "they have entered", |_, counts| counts.entered == 2).await?;
+    says(
+        &run(&cli, 1, &format!("{reschedule} --now")).await?,
+        "already started",
+    )?;
+    shop.server.faults()?.skip(Duration::from_secs(3_600))?;
+    until_news(client, "one is sent", |_, counts| counts.sent > 0).await?;
+    ensure!(recipients(&shop.relay) == addresses([0]));
+    Ok(())
+}

@@ -1,0 +1,182 @@
+//! Decides whom an enrolment or a broadcast is for. Reviews, lists, entries and the check before sending all ask here.
+
+use crate::catalog::WorkspaceView;
+use crate::limits;
+use crate::messages::{events_of, fold};
+use crate::past::page;
+use crate::shard::context::ShardContext;
+use crate::shard::customer::CustomerState;
+use crate::shard::read::ReadError;
+use sojourn_journey::audience::Key;
+use sojourn_journey::broadcast::{journey_name, of_journey};
+use sojourn_journey::customer::Customer;
+use sojourn_journey::time::Time;
+use sojourn_proto::stored::{CatalogBroadcast, PastRequest};
+use sojourn_proto::v1::batch_operation::Enrol;
+use sojourn_proto::v1::{BroadcastContent, MessageEvent, MessageRecord, MessageStatus};
+use tokio::runtime::Handle;
+use tokio::time::Instant;
+
+/// A choice of customers. The default chooses nobody.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Recipients<'a> {
+    audience: &'a str,
+    everyone: bool,
+    exclude: &'a [String],
+    resend_of: &'a str,
+}
+
+impl<'a> From<&'a BroadcastContent> for Recipients<'a> {
+    fn from(content: &'a BroadcastContent) -> Self {
+        Recipients {
+            audience: &content.audience,
+            everyone: content.everyone,
+            exclude: &content.exclude,
+            resend_of: &content.resend_of,
+        }
+    }
+}
+
+impl<'a> Recipients<'a> {
+    /// The recipients of a broadcast.
+    pub fn of(broadcast: &'a CatalogBroadcast) -> Self {
+        broadcast
+            .content
+            .as_ref()
+            .map(Self::from)
+            .unwrap_or_default()
+    }
+
+    /// The recipients of a broadcast or, without one, the members of an audience.
+    pub fn new(audience: &'a str, broadcast: Option<&'a CatalogBroadcast>) -> Self {
+        broadcast.map_or(
+            Recipients {
+                audience,
+                ..Self::default()
+            },
+            Self::of,
+        )
+    }
+
+    pub(crate) fn of_batch(space: &'a WorkspaceView, enrol: &'a Enrol) -> Self {
+        let broadcast = space.broadcasts.get(&enrol.broadcast);
+        Self::new(&enrol.audience, broadcast.map(|broadcast| &**broadcast))
+    }
+
+    /// The audiences that the choice depends on.
+    pub fn audiences(self) -> impl Iterator<Item = &'a str> {
+        let own = (!self.everyone).then_some(self.audience);
+        own.into_iter()
+            .chain(self.exclude.iter().map(String::as_str))
+    }
+
+    /// Whether the list is exactly an audience, whose size is known without a scan.
+    pub fn is_audience(self) -> bool {
+        !self.everyone && self.resend_of.is_empty()
+    }
+
+    /// What messages call the list.
+    pub fn name(self) -> String {
+        match self.is_audience() {
+            true => format!("audience {}", self.audience),
+            false => "the list of recipients".to_owned(),
+        }
+    }
+
+    pub(crate) fn is_member(self, customer: &Customer, now: Time) -> bool {
+        self.everyone || customer.audiences.is_member(Key::of(self.audience), now)
+    }
+
+    /// Whether a customer is in an excluded audience. They are listed anyway, so that the results say why they got nothing.
+    pub fn excludes(self, customer: &Customer, now: Time) -> bool {
+        self.exclude
+            .iter()
+            .any(|name| customer.audiences.is_member(Key::of(name), now))
+    }
+
+    /// Whether a record belongs on the list. This blocks.
+    pub(super) fn lists(
+        self,
+        shard: &ShardContext,
+        hash: u64,
+        record: &CustomerState,
+        now: Time,
+    ) -> Result<bool, ReadError> {
+        let is_member = self.is_member(&record.customer, now);
+        if !is_member || self.resend_of.is_empty() {
+            return Ok(is_member);
+        }
+        if record.customer.owned().count() > 1 {
+            return Handle::current().block_on(self.needs_email(
+                shard,
+                &record.workspace,
+                &record.customer,
+            ));
+        }
+        // Reading the history directly does not wake the customer.
+        let (mut events, mut next) = (Vec::new(), Some(0));
+        while let Some(from) = next {
+            let request = PastRequest {
+                messages: true,
+                from,
+                ..PastRequest::default()
+            };
+            let page = page::read(shard, hash, record, &request)?;
+            events.extend(page.messages);
+            next = page.next;
+        }
+        Ok(self.is_unopened(shard.view().workspace_or_empty(&record.workspace), events))
+    }
+
+    /// False if this is a resend, and the customer has no unopened copy of the original.
+    pub(crate) async fn needs_email(
+        self,
+        shard: &ShardContext,
+        workspace: &str,
+        customer: &Customer,
+    ) -> Result<bool, ReadError> {
+        if self.resend_of.is_empty() {
+            return Ok(true);
+        }
+        let records = shard.remote.records().ok_or(ReadError::Elsewhere)?;
+        let events = events_of(
+            &*records,
+            workspace,
+            customer,
+            Instant::now() + limits::DEADLINE,
+        )
+        .await?;
+        Ok(self.is_unopened(shard.view().workspace_or_empty(workspace), events))
+    }
+
+    /// Whether the original was delivered, and the customer has reacted neither to it nor to any resend of the same email.
+    fn is_unopened(self, space: &WorkspaceView, events: Vec<MessageEvent>) -> bool {
+        let (messages, original) = (fold(events), journey_name(self.resend_of));
+        let first = first_send(space, self.resend_of);
+        let was_read = |message: &MessageRecord| {
+            let reactions = [
+                message.opened_at,
+                message.clicked_at,
+                message.complained_at,
+                message.unsubscribed_at,
+            ];
+            reactions.iter().any(Option::is_some)
+                && of_journey(&message.journey).is_some_and(|name| first_send(space, name) == first)
+        };
+        messages
+            .iter()
+            .any(|one| one.journey == original && one.status() == MessageStatus::Sent)
+            && !messages.iter().any(was_read)
+    }
+}
+
+/// The broadcast at the start of a chain of resends. A resend names an older broadcast, so the chain ends.
+fn first_send<'a>(space: &'a WorkspaceView, mut name: &'a str) -> &'a str {
+    while let Some(broadcast) = space.broadcasts.get(name) {
+        match Recipients::of(broadcast).resend_of {
+            "" => break,
+            earlier => name = earlier,
+        }
+    }
+    name
+}

@@ -1,0 +1,74 @@
+//! Completes and checks a broadcast that resends another to those who did not open it.
+
+use super::{find, read};
+use crate::batches::BatchesService;
+use sojourn_engine::catalog::CatalogState;
+use sojourn_node_runtime::errors::invalid_field;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::v1::BroadcastContent;
+use tonic::Status;
+
+/// A request's content, with the defaults that a resend takes from its original, and its exclusions in order.
+pub(super) fn complete(
+    state: &CatalogState,
+    space: &str,
+    given: Option<&BroadcastContent>,
+) -> Result<BroadcastContent, Status> {
+    let mut content = given.cloned().unwrap_or_default();
+    if !content.resend_of.is_empty() {
+        let original = find(state, space, &content.resend_of)?
+            .content
+            .clone()
+            .unwrap_or_default();
+        if content.audience.is_empty() && !content.everyone {
+            (content.audience, content.everyone) = (original.audience, original.everyone);
+            content.exclude.extend(original.exclude);
+        }
+        if content.template.is_empty() {
+            content.template = original.template;
+        }
+        if content.topic.is_empty() {
+            content.topic = original.topic;
+        }
+    }
+    content.exclude.sort();
+    content.exclude.dedup();
+    Ok(content)
+}
+
+/// Fails unless it is known who opened the original, and returns a warning if that knowledge is doubtful.
+pub(super) async fn check(
+    api: &BatchesService,
+    call: &CallContext,
+    state: &CatalogState,
+    space: &str,
+    name: &str,
+) -> Result<Option<String>, Status> {
+    if name.is_empty() {
+        return Ok(None);
+    }
+    let original = find(state, space, name)?;
+    let opened = read::one(api, call, state, original)
+        .await?
+        .counts
+        .unwrap_or_default()
+        .opened;
+    let refuse = |why: &str| {
+        Err(invalid_field(
+            "content.resend_of",
+            format!("broadcast {name} {why}"),
+        ))
+    };
+    let warn = |why: &str| Ok(Some(format!("broadcast {name} {why}")));
+    match opened {
+        _ if original.ended_at.is_none() => refuse("has not ended; resend it when it has"),
+        0 if !original.tracked => {
+            refuse("has no tracked opens, so a resend would also reach those who have read it")
+        }
+        0 => warn("has not been opened by anyone yet, so all of its recipients would get it again"),
+        _ if original.closed => {
+            warn("was sent before a restore, which lost any opens since the backup")
+        }
+        _ => Ok(None),
+    }
+}
