@@ -45,6 +45,8 @@ pub const TRACE_TYPES: usize = 4_096;
 pub const WHOLE_TRACE: usize = TRACE_EVENTS - TRACE_EVENTS / 8;
 /// The longest value of a property that reports show in full.
 pub const PROPERTY_BYTES: usize = 1_024;
+/// Bytes of a record's decisions that an email report sets aside before it decodes them.
+pub const DEFERRED_DECISION_BYTES: usize = 1 << 20;
 /// The size at which a page of traces is full.
 pub const TRACE_PAGE_BYTES: usize = 2 << 20;
 /// Decisions that a shard remembers per workspace for reports. A reader that falls further behind starts again.

@@ -41,7 +41,7 @@ pub const OTHER_READER: &str = "other";
 /// The stored delivery of a webhook or call that was on a channel when its result arrived.
 pub const ON_CHANNEL: &str = "{}";
 /// The source of the signals about an email.
-const OWN_SOURCE: &str = "sojourn";
+pub(crate) const OWN_SOURCE: &str = "sojourn";
 
 /// An event's type in streams and exports.
 pub(crate) fn type_of(event: &MessageEvent) -> &'static str {

@@ -199,7 +199,7 @@ impl<'a> Reader<'a> {
                 return Ok(());
             }
             if self.wanted.messages {
-                messages.add(decision)?;
+                messages.add(decision, outline.signal)?;
             }
             Ok(self.decision(taken.hash, decision, &outline)?)
         })?;

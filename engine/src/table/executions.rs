@@ -399,7 +399,7 @@ fn is_taken(input: Row<'_>) -> bool {
 }
 
 /// If a field of a part is an event, returns the field that says what it is.
-fn kind_of(event: Field<'_>) -> Result<Option<Field<'_>>, Unreadable> {
+pub(super) fn kind_of(event: Field<'_>) -> Result<Option<Field<'_>>, Unreadable> {
     if event.number != 5 {
         return Ok(None);
     }

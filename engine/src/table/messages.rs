@@ -1,19 +1,45 @@
 //! Collects the parts of the [message record](crate::messages) that email reports use.
 
+use super::executions::kind_of;
+use super::rows::put_bytes;
 use crate::convert::Unreadable;
-use crate::messages::{Follower, decode};
+use crate::limits::DEFERRED_DECISION_BYTES;
+use crate::messages::{Follower, OWN_SOURCE, decode};
+use crate::wire::{field, fields, take_bytes};
+use sojourn_journey::signal::FEEDBACK;
 use sojourn_proto::v1::{MessageEvent, message_event::Kind};
+
+// The numbers of the kinds of `v1::Event`, and of the outcome `skipped`.
+const SETTLED: u32 = 21;
+const RETRIED: u32 = 34;
+const UNRENDERED: u32 = 42;
+const SKIPPED: u32 = 3;
 
 /// The email events of one record.
 #[derive(Default)]
 pub(super) struct Messages {
     follower: Follower<'static>,
+    /// Decisions that matter only if a later one has an outcome. Many records have none, and are never decoded.
+    deferred: Vec<u8>,
     events: Vec<MessageEvent>,
 }
 
 impl Messages {
-    /// Takes the record's next decision.
-    pub fn add(&mut self, decision: &[u8]) -> Result<(), Unreadable> {
+    /// Takes the record's next decision, and the signal that caused it.
+    pub fn add(&mut self, decision: &[u8], signal: Option<&[u8]>) -> Result<(), Unreadable> {
+        if self.deferred.len() < DEFERRED_DECISION_BYTES && !may_have_outcome(decision, signal)? {
+            put_bytes(&mut self.deferred, decision);
+            return Ok(());
+        }
+        let deferred = std::mem::take(&mut self.deferred);
+        let mut rest = deferred.as_slice();
+        while let Some(earlier) = take_bytes(&mut rest) {
+            self.follow(earlier)?;
+        }
+        self.follow(decision)
+    }
+
+    fn follow(&mut self, decision: &[u8]) -> Result<(), Unreadable> {
         let Some(decision) = decode(decision)? else {
             return Ok(());
         };
@@ -41,4 +67,28 @@ impl Messages {
     pub fn finish(self) -> Vec<MessageEvent> {
         self.events
     }
+}
+
+/// Whether a decision may send, fail or retry an email, or record a reaction to one.
+fn may_have_outcome(decision: &[u8], signal: Option<&[u8]>) -> Result<bool, Unreadable> {
+    if let Some(signal) = signal
+        && (field(signal, 2)?.bytes == OWN_SOURCE.as_bytes()
+            || field(signal, 3)?.bytes == FEEDBACK.as_bytes())
+    {
+        return Ok(true);
+    }
+    let parts = fields(decision).flatten().filter(|one| one.number == 9);
+    for event in parts.flat_map(|part| fields(part.bytes)) {
+        let has_outcome = match kind_of(event?)? {
+            Some(what) if what.number == SETTLED => field(field(what.bytes, 3)?.bytes, SKIPPED)?
+                .bytes
+                .is_empty(),
+            Some(what) => matches!(what.number, RETRIED | UNRENDERED),
+            None => false,
+        };
+        if has_outcome {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

@@ -111,7 +111,7 @@ pub fn put_value(to: &mut Vec<u8>, column: usize, text: &str) {
     put_bytes(to, format!("{start}… ({hash:016x})").as_bytes());
 }
 
-fn put_bytes(to: &mut Vec<u8>, bytes: &[u8]) {
+pub(super) fn put_bytes(to: &mut Vec<u8>, bytes: &[u8]) {
     encode_varint(bytes.len() as u64, to);
     to.extend_from_slice(bytes);
 }

@@ -156,8 +156,9 @@ pub(super) fn put_named(
     columns: &[(usize, &str)],
     to: &mut Vec<u8>,
 ) -> Result<(), Unreadable> {
+    let own_name = field(named, 1)?.bytes;
     for &(column, name) in columns {
-        if field(named, 1)?.bytes == name.as_bytes() {
+        if own_name == name.as_bytes() {
             let value: v1::Value = decode(field(named, 2)?.bytes)?;
             let value = value.kind.is_some().then(|| value_from(value));
             put_stored(to, column, value.transpose()?.unwrap_or(Value::Null));

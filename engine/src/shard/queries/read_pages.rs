@@ -31,7 +31,7 @@ pub(crate) struct Page<T> {
 pub(crate) struct Taken {
     pub hash: u64,
     pub slot: Slot,
-    /// Evicted customers that have not reached the history store yet.
+    /// Evicted customers that have been prefetched, or have not reached the history store yet.
     waiting: Option<Arc<[u8]>>,
     /// Decisions that have not reached it yet.
     recent: Vec<Record>,
@@ -128,6 +128,7 @@ pub(crate) fn page<T>(
         }
         page.replaced.append(&mut batch.changed);
         (page.cursor, page.last) = (Some(batch.cursor), batch.is_last);
+        prefetch(replica, &mut batch.slots)?;
         let mut pass = Pass {
             applied: batch.applied,
             types: &types,
@@ -163,6 +164,29 @@ pub(crate) fn page<T>(
         ..Default::default()
     };
     Ok(Page { records, header })
+}
+
+/// Reads a batch's consecutive evicted customers as one range, which is much cheaper than a lookup for each.
+fn prefetch(replica: &impl Replica, slots: &mut [Taken]) -> Result<(), ReadError> {
+    let is_evicted = |taken: &&Taken| matches!(taken.slot, Slot::Evicted(..));
+    // The changed customers come first, and are scattered.
+    let start = slots.partition_point(|taken| taken.before.next != Some(taken.hash));
+    let unread = &mut slots[start..];
+    let count = unread.iter().filter(is_evicted).count();
+    if count == 0 {
+        return Ok(());
+    }
+    let found = replica
+        .history()
+        .evicted_from(replica.shard(), unread[0].hash, count)?;
+    for (hash, packed) in found {
+        if let Ok(at) = unread.binary_search_by_key(&hash, |taken| taken.hash) {
+            unread[at]
+                .waiting
+                .get_or_insert_with(|| Arc::from(&packed[..]));
+        }
+    }
+    Ok(())
 }
 
 /// The slots that were taken under one lock.
