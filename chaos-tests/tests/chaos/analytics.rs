@@ -8,6 +8,7 @@ mod event_logs;
 mod experiments;
 mod exports;
 mod exports_under_load;
+mod extra_columns;
 mod goals;
 mod path_cache;
 mod path_reports;

@@ -10,6 +10,8 @@ pub const REPORTS_PER_REQUEST: usize = 50;
 pub const REPORTS_AT_ONCE: usize = 2;
 /// Cached event tables per node.
 pub const CACHED_TABLES: usize = 64;
+/// A table takes properties that no report needs yet until it has this many columns.
+pub const TABLE_COLUMNS_WITH_EXTRAS: usize = 48;
 /// Cached logs per table.
 pub const CACHED_LOGS: usize = 64;
 /// Cached reports per log.

@@ -1,11 +1,13 @@
 //! The event tables that a node keeps between reports, within its memory limit.
 
-use super::background;
 use super::table::{Failure, Key, Needs, Table};
+use super::{background, extras};
 use crate::limits;
 use parking_lot::Mutex;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::signal_types::SignalTypes;
+use std::collections::HashSet;
 use std::sync::{Arc, Weak};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep_until, timeout_at};
@@ -37,6 +39,8 @@ impl Refusal {
 pub struct PathCache {
     tables: Arc<Tables>,
     refusals: Mutex<Vec<Refusal>>,
+    /// The workspaces that are too large for [extra columns](super::extras).
+    without_extras: Mutex<HashSet<String>>,
     permits: Arc<Semaphore>,
     /// `reports.memory_bytes`.
     pub(super) memory_bytes: usize,
@@ -49,15 +53,21 @@ impl PathCache {
         PathCache {
             tables: Arc::default(),
             refusals: Mutex::default(),
+            without_extras: Mutex::default(),
             permits: Arc::new(Semaphore::new(limits::REPORTS_AT_ONCE)),
             memory_bytes: usize::try_from(memory_bytes).unwrap_or(usize::MAX),
             no_rows_at: Mutex::default(),
         }
     }
 
-    /// Returns a table that has what is needed. A new one also takes over the columns of the workspace's other tables,
-    /// unless one was refused lately. Those keep answering their own reports until it is loaded.
-    pub(super) fn table(&self, key: &Key, needs: &Needs) -> Result<Arc<Table>, Failure> {
+    /// Returns a table that has what is needed. A new one also takes over the columns of the workspace's other tables
+    /// and gets extra ones, unless a table was refused lately. The others keep answering their own reports until it is loaded.
+    pub(super) fn table(
+        &self,
+        key: &Key,
+        needs: &Needs,
+        catalogue: &SignalTypes,
+    ) -> Result<Arc<Table>, Failure> {
         let mut refusals = self.refusals.lock();
         refusals.retain(|refusal| refusal.at.elapsed() < limits::TABLE_REFUSAL);
         let mut refused = refusals.iter().filter(|refusal| refusal.key == *key);
@@ -73,12 +83,19 @@ impl PathCache {
         let table = match best.map(|(at, _)| at) {
             Some(at) => all.remove(at).1,
             None => {
-                let mut needs = needs.clone();
+                let (mut needs, mut has_extras) = (needs.clone(), false);
                 all.retain(|(_, other)| {
                     let is_taken_over = other.key == *key && !narrow && needs.widen(&other.needs);
+                    has_extras |= is_taken_over && other.has_extras;
                     !is_taken_over || other.is_loaded()
                 });
-                let table = Arc::new(Table::new(key.clone(), needs));
+                let has_room = !narrow && !self.without_extras.lock().contains(&key.workspace);
+                if has_room && key.fallback.is_none() {
+                    has_extras |= extras::add(&mut needs, &catalogue.types(&key.workspace));
+                }
+                let (workspace, columns) = (key.workspace.as_str(), needs.columns.len());
+                tracing::debug!(workspace, columns, "loading an event table");
+                let table = Arc::new(Table::new(key.clone(), needs, has_extras));
                 tokio::spawn(expire(Arc::downgrade(&self.tables), Arc::downgrade(&table)));
                 table
             }
@@ -99,6 +116,13 @@ impl PathCache {
             needs: table.needs.clone(),
             failure,
         });
+    }
+
+    /// Drops a workspace's tables that have extra columns, and gives its later tables none.
+    pub(super) fn refuse_extras(&self, workspace: &str) {
+        let mut all = self.tables.lock();
+        self.without_extras.lock().insert(workspace.to_owned());
+        all.retain(|(_, table)| table.key.workspace != workspace || !table.has_extras);
     }
 
     /// Drops the tables that a loaded one makes unnecessary.

@@ -34,6 +34,9 @@ pub(super) async fn logs(
     let no_rows_at = *api.cache.no_rows_at.lock();
     let use_traces = no_rows_at.is_some_and(|at| at.elapsed() < limits::TABLE_RETRY);
     let mut found = load(api, call, space, wanted, use_traces).await;
+    if let Err(Failure::NoRoomForExtras) = found {
+        found = load(api, call, space, wanted, use_traces).await;
+    }
     if let Err(Failure::NoRows) = found {
         *api.cache.no_rows_at.lock() = Some(Instant::now());
         found = load(api, call, space, wanted, true).await;
@@ -41,6 +44,7 @@ pub(super) async fn logs(
     found.map_err(|failure| match failure {
         Failure::NoRows => super::table::upgrading(),
         Failure::TooLarge(bytes) => too_large(bytes, api.cache.memory_bytes),
+        Failure::NoRoomForExtras => Status::internal("a table kept its extra columns"),
         Failure::Other(status) => status,
     })
 }
@@ -108,19 +112,20 @@ async fn refresh(
         // Columns that traces cannot provide must not get into a table that other reports share.
         fallback.request(&group.needs)?;
     }
-    let table = api.cache.table(&group.key, &group.needs)?;
+    let catalogue = &api.shards.signal_types;
+    let table = api.cache.table(&group.key, &group.needs, catalogue)?;
     let found = table.refresh(api, call, group.wanted.clone()).await;
     let is_refused = match &found {
         Err(Failure::TooLarge(_)) => true,
         Err(Failure::Other(status)) => is_lasting(status),
-        Ok(_) | Err(Failure::NoRows) => false,
+        Ok(_) | Err(Failure::NoRows | Failure::NoRoomForExtras) => false,
     };
     if !is_refused || table.needs == group.needs {
         return found;
     }
     // It may work without what only other reports need.
     drop(table);
-    let narrow = api.cache.table(&group.key, &group.needs)?;
+    let narrow = api.cache.table(&group.key, &group.needs, catalogue)?;
     narrow.refresh(api, call, group.wanted).await
 }
 

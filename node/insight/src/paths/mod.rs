@@ -4,6 +4,7 @@ mod background;
 mod cache;
 pub(crate) mod definitions;
 pub(crate) mod drafts;
+mod extras;
 pub(crate) mod generate;
 mod joined;
 mod loading;

@@ -77,6 +77,14 @@ impl Snapshot {
         }
     }
 
+    /// Returns a snapshot of the same events with more columns. The reports so far still hold.
+    pub fn widened(&self, log: Log) -> Snapshot {
+        Snapshot {
+            reports: Recent(Mutex::new(self.reports.0.lock().clone())),
+            ..Snapshot::new(log)
+        }
+    }
+
     /// Estimates the memory that the log, its views and its reports occupy.
     pub fn bytes(&self) -> usize {
         let reports = self

@@ -45,6 +45,8 @@ pub(super) struct Key {
 pub(super) struct Table {
     pub key: Key,
     pub needs: Needs,
+    /// Whether `needs` includes [extra columns](super::extras).
+    pub has_extras: bool,
     /// Locked for the duration of a refresh.
     state: Arc<Mutex<State>>,
     logs: Logs,
@@ -85,6 +87,8 @@ pub(super) enum Failure {
     NoRows,
     /// It needs about this many bytes, which is more than the limit.
     TooLarge(usize),
+    /// With its extra columns, it would leave too little memory for logs and other tables.
+    NoRoomForExtras,
     Other(Status),
 }
 
@@ -95,10 +99,11 @@ impl From<Status> for Failure {
 }
 
 impl Table {
-    pub fn new(key: Key, needs: Needs) -> Table {
+    pub fn new(key: Key, needs: Needs, has_extras: bool) -> Table {
         Table {
             key,
             needs,
+            has_extras,
             state: Arc::default(),
             logs: Logs::default(),
             record_bytes: AtomicUsize::new(0),
@@ -162,6 +167,7 @@ impl Table {
     fn give_up(self: &Arc<Self>, api: &PathsService, failure: &Failure) {
         match failure {
             Failure::NoRows => api.cache.remove(self),
+            Failure::NoRoomForExtras => api.cache.refuse_extras(&self.key.workspace),
             Failure::Other(status) if !is_lasting(status) => {}
             _ => api.cache.refuse(self, Some(failure.clone())),
         }
@@ -266,11 +272,14 @@ impl Table {
             state.paging = paging;
             self.percent_read.store(percent, Relaxed);
             self.record_bytes.store(bytes, Relaxed);
+            let expected = bytes.saturating_mul(100) / percent.max(1) as usize;
+            if self.has_extras && expected > api.cache.memory_bytes / 2 {
+                return Err(Failure::NoRoomForExtras);
+            }
             api.cache.trim();
             if bytes > api.cache.memory_bytes {
                 // Logs take about as much again, and as much once more while they are updated.
-                let total = bytes.saturating_mul(300) / percent.max(1) as usize;
-                return Err(Failure::TooLarge(total));
+                return Err(Failure::TooLarge(expected.saturating_mul(3)));
             }
             if is_exact {
                 self.is_loaded.store(true, Relaxed);

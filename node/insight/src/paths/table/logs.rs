@@ -97,6 +97,10 @@ impl Logs {
         };
         let is_same = |built: &mut Built| built.wanted.source == wanted.source;
         let old = self.0.lock().extract_if(.., is_same).next();
+        let narrower = old
+            .as_ref()
+            .filter(|old| old.changed.is_empty())
+            .map(|old| old.snapshot.clone());
         let old = old.filter(|old| {
             let is_usable =
                 old.wanted.columns.is_superset(&wanted.columns) && old.renames == renames;
@@ -123,7 +127,10 @@ impl Logs {
                 log.build()
             }
         };
-        let snapshot = Arc::new(Snapshot::new(log));
+        let snapshot = Arc::new(match narrower {
+            Some(narrower) => narrower.widened(log),
+            None => Snapshot::new(log),
+        });
         let mut all = self.0.lock();
         if all.len() >= limits::CACHED_LOGS {
             all.remove(0);

@@ -1,0 +1,118 @@
+//! Chooses the properties that a table reads before any report needs them, so that a new card seldom reads history again.
+//! They are ordinary columns, so the choice affects only speed and memory.
+
+use super::table::{Column, Needs};
+use crate::limits;
+use sojourn_proto::v1::{ListSignalTypesResponse, SignalField};
+use std::cmp::Reverse;
+
+/// Adds the short properties in the signal catalogue, as far as there is room. Returns whether it added any.
+pub(super) fn add(needs: &mut Needs, catalogue: &ListSignalTypesResponse) -> bool {
+    let reads_history =
+        needs.stages || needs.messages || !needs.columns.iter().all(Column::is_constant);
+    let mut found = Vec::new();
+    if reads_history {
+        let fields = catalogue.types.iter().flat_map(|seen| &seen.data);
+        found.extend(fields.filter_map(|field| Some((field, Column::Field(name(field)?)))));
+    }
+    if reads_history || !needs.columns.is_empty() {
+        // An attribute with an identifier's name takes decoding the whole customer.
+        let is_identifier = |path: &str| catalogue.identifiers.iter().any(|one| one.path == path);
+        let attributes = catalogue.attributes.iter();
+        let plain = attributes.filter(|field| depth(field) == 0 && !is_identifier(&field.path));
+        found.extend(plain.filter_map(|field| Some((field, Column::Attribute(name(field)?)))));
+    }
+    found.sort_by_key(|(field, _)| (depth(field), Reverse(field.last_seen)));
+    let before = needs.columns.len();
+    for (_, column) in found {
+        if needs.columns.len() < limits::TABLE_COLUMNS_WITH_EXTRAS {
+            needs.columns.insert(column);
+        }
+    }
+    needs.columns.len() > before
+}
+
+fn depth(field: &SignalField) -> usize {
+    field.path.matches('.').count()
+}
+
+/// Returns a field's name in reports, if its values are short scalars. The path `["Due date"]` has the name `Due date`.
+fn name(field: &SignalField) -> Option<String> {
+    if matches!(field.kind.as_str(), "list" | "object") || field.example.ends_with('…') {
+        return None;
+    }
+    match serde_json::from_str::<[String; 1]>(&field.path) {
+        Ok([key]) => Some(key),
+        Err(_) => (!field.path.contains('[')).then(|| field.path.clone()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_proto::v1::SignalType;
+
+    fn field(path: &str, kind: &str, example: &str) -> SignalField {
+        SignalField {
+            path: path.to_owned(),
+            kind: kind.to_owned(),
+            example: example.to_owned(),
+            last_seen: 0,
+        }
+    }
+
+    fn needs(fields: &[&str], attributes: &[&str]) -> Needs {
+        let fields = fields.iter().map(|name| Column::Field(name.to_string()));
+        let attributes = attributes
+            .iter()
+            .map(|name| Column::Attribute(name.to_string()));
+        Needs {
+            columns: fields.chain(attributes).collect(),
+            ..Needs::default()
+        }
+    }
+
+    fn extended(mut needs: Needs, data: Vec<SignalField>) -> Needs {
+        let email = field("email", "text", "ada@example.org");
+        let catalogue = ListSignalTypesResponse {
+            types: vec![SignalType {
+                data,
+                ..Default::default()
+            }],
+            attributes: vec![field("city", "text", "Leeds"), email.clone()],
+            identifiers: vec![email],
+            ..Default::default()
+        };
+        add(&mut needs, &catalogue);
+        needs
+    }
+
+    #[test]
+    fn a_table_keeps_the_short_properties_of_the_data_that_it_reads_anyway() {
+        let data = vec![
+            field("device", "text", "phone"),
+            field(r#"["Due date"]"#, "text", "2030-01-01"),
+            field("cart", "object", ""),
+            field("cart.size", "number", "2"),
+            field("items", "list", "[]"),
+            field("note", "text", "Dear…"),
+        ];
+        let all = ["total", "device", "Due date", "cart.size"];
+        for (asked, expected) in [
+            (needs(&[], &[]), needs(&[], &[])),
+            (needs(&[], &["plan"]), needs(&[], &["plan", "city"])),
+            (needs(&["total"], &[]), needs(&all, &["city"])),
+        ] {
+            assert_eq!(extended(asked, data.clone()).columns, expected.columns);
+        }
+    }
+
+    #[test]
+    fn top_level_properties_come_first_when_there_are_too_many() {
+        let nested = (0..200).map(|n| field(&format!("a.b{n}"), "number", "1"));
+        let data = nested.chain([field("device", "text", "phone")]).collect();
+        let found = extended(needs(&["total"], &[]), data);
+        assert_eq!(found.columns.len(), limits::TABLE_COLUMNS_WITH_EXTRAS);
+        assert!(found.covers(&needs(&["total", "device"], &["city"])));
+    }
+}
