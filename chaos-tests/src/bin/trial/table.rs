@@ -1,6 +1,7 @@
 //! Measures the figures in docs/performance.md. Rounds alternate between this build and another, if one is given, so that
 //! a change in the machine's speed affects both alike.
 
+mod aged;
 mod audiences;
 mod bench;
 mod emails;
@@ -41,7 +42,7 @@ pub struct Args {
         value_delimiter = ','
     )]
     rates: Vec<u32>,
-    /// How long to measure latency at each rate, in seconds; each build has a single round
+    /// How long to measure latency at each rate, in a single round, and the rate of `aged`, in seconds
     #[arg(long, default_value_t = 60, value_name = "N")]
     sustain: u64,
     /// The rows of each import. Default: 200000 for `imports`, 100000 for `timers` and 20000 for the other parts
@@ -53,10 +54,16 @@ pub struct Args {
     /// The number of executions for the measurements of many customers, memory and restarts
     #[arg(long, default_value_t = 1_000_000, value_name = "N")]
     executions: u64,
+    /// The number of customers in the aged workspace
+    #[arg(long, default_value_t = 200_000, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
+    customers: u64,
+    /// Keep the aged workspaces in this directory, and reuse those that it has
+    #[arg(long, value_name = "DIR")]
+    keep: Option<PathBuf>,
     /// How many owners to kill
     #[arg(long, default_value_t = 20, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     kills: u32,
-    /// How long to leave nodes idle before reading their memory, in seconds
+    /// How long to leave nodes idle before reading their memory or loading their first pages, in seconds
     #[arg(long, default_value_t = 60, value_name = "N")]
     idle: u64,
     #[command(flatten)]
@@ -99,6 +106,8 @@ enum Part {
     Growth,
     /// The cost of 100 audiences with many customers
     Audiences,
+    /// The demo's workspace after half a year: first pages, previews, dashboards and the sustained rate
+    Aged,
 }
 
 impl Args {
@@ -220,6 +229,7 @@ async fn measure(part: Part, args: &Args, nodes: usize, page: &mut Page) -> Resu
         Part::Cold => traffic::cold(args, page).await,
         Part::Links => traffic::links(args, page).await,
         Part::Growth => growth::run(args, page).await,
+        Part::Aged => Box::pin(aged::run(args, page)).await,
         Part::Audiences => audiences::run(args, page).await,
     }
 }

@@ -53,13 +53,17 @@ pub(super) async fn run(args: &Args, nodes: usize, page: &mut Page) -> Result<()
     page.row("The same, ms of CPU per email", &cpu, Target::None)
 }
 
-async fn mailing(setup: Setup, nodes: usize, rows: u32) -> Result<[f64; 2]> {
-    let relay = MailRelay::listen(0).await?;
-    let setup = setup
+/// Makes nodes send their email to a relay.
+pub(super) fn with_relay(setup: Setup, relay: &MailRelay) -> Setup {
+    setup
         .env("SOJOURN_EMAIL__RELAY", &relay.url())
         .env("SOJOURN_EMAIL__FROM", "shop@example.org")
-        .env("SOJOURN_LISTEN__PUBLIC_URL", "https://links.example.org");
-    let subject = Subject::plain(nodes, setup).await?;
+        .env("SOJOURN_LISTEN__PUBLIC_URL", "https://links.example.org")
+}
+
+async fn mailing(setup: Setup, nodes: usize, rows: u32) -> Result<[f64; 2]> {
+    let relay = MailRelay::listen(0).await?;
+    let subject = Subject::plain(nodes, with_relay(setup, &relay)).await?;
     for (name, text) in [("shop", LAYOUT), ("offer", &letter())] {
         let file = subject.cluster.node(0).scratch().join(format!("{name}.md"));
         std::fs::write(&file, text)?;

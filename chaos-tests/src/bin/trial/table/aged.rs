@@ -1,0 +1,122 @@
+//! The demo's workspace after half a year: its first pages after a restart, and the rate of signals that it sustains.
+
+mod company;
+mod pages;
+mod workspace;
+
+use super::resources::peak;
+use super::{Args, Page, Target, median};
+use crate::machine::cpu;
+use anyhow::{Result, ensure};
+use futures::future::try_join_all;
+use sojourn_chaos_tests::mail::MailRelay;
+use sojourn_chaos_tests::process::Server;
+use sojourn_client::{DEADLINE_MAX, Outcome, Signal};
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+use workspace::Workspace;
+
+const IN_FLIGHT: usize = 1_000;
+/// The period over which the lowest rate is measured, in seconds.
+const PERIOD: usize = 10;
+
+/// The rows of one round.
+#[derive(Default)]
+struct Figures(Vec<(String, f64)>);
+
+impl Figures {
+    fn add(&mut self, what: &str, value: f64) {
+        self.0.push((what.to_owned(), value));
+    }
+}
+
+pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
+    let (temporary, relay) = (tempfile::tempdir()?, MailRelay::listen(0).await?);
+    let root = args.keep.as_deref().unwrap_or(temporary.path());
+    // Ageing is mostly waiting, so the builds do it together.
+    let builds = args.builds().into_iter().zip(["this", "other"]);
+    let workspaces = try_join_all(builds.map(|(setup, name)| {
+        let folder = root.join(format!("{name}-{}-{}", args.customers, setup.shards));
+        Workspace::open(
+            super::emails::with_relay(setup, &relay),
+            folder,
+            args.customers,
+        )
+    }))
+    .await?;
+    let mut builds: Vec<Vec<Figures>> = workspaces.iter().map(|_| Vec::new()).collect();
+    for _ in 0..args.rounds {
+        for (workspace, rounds) in workspaces.iter().zip(&mut builds) {
+            rounds.push(Box::pin(round(args, workspace)).await?);
+        }
+    }
+    for (row, (what, _)) in builds[0][0].0.iter().enumerate() {
+        let of_build = |rounds: &Vec<Figures>| median(rounds.iter().map(|one| one.0[row].1));
+        let values: Vec<f64> = builds.iter().map(of_build).collect();
+        page.row(what, &values, Target::None)?;
+    }
+    Ok(())
+}
+
+async fn round(args: &Args, workspace: &Workspace) -> Result<Figures> {
+    let (mut figures, mut server) = (Figures::default(), workspace.copy()?);
+    let what = format!(
+        "An aged workspace with {} customers: seconds to start",
+        args.customers
+    );
+    figures.add(&what, server.again().await?.as_secs_f64());
+    tokio::time::sleep(Duration::from_secs(args.idle)).await;
+    figures.add("Evicted records", workspace::evicted(&server).await?);
+    pages::customers(&server, args.customers, &mut figures).await?;
+    pages::dashboards(&server, args.customers, &mut figures).await?;
+    if args.sustain > 0 {
+        sustain(args, &server, &mut figures).await?;
+    }
+    figures.add("Peak memory in MiB", peak(&server)? / f64::from(1 << 20));
+    Ok(figures)
+}
+
+async fn sustain(args: &Args, server: &Server, figures: &mut Figures) -> Result<()> {
+    let (before, start) = (cpu(server.process())?, Instant::now());
+    let traffic = company::traffic(args.customers);
+    let traffic = traffic.take_while(|_| start.elapsed().as_secs() < args.sustain);
+    let counts = send(server, traffic).await?;
+    let total: f64 = counts.iter().sum();
+    let rate = total / start.elapsed().as_secs_f64();
+    figures.add(
+        &format!("Mixed traffic for {} s: signals/s", args.sustain),
+        rate,
+    );
+    // The last second is incomplete.
+    let periods = counts[..counts.len().saturating_sub(1)].windows(PERIOD);
+    let rates = periods.map(|period| period.iter().sum::<f64>() / PERIOD as f64);
+    figures.add(
+        &format!("The same, in the slowest {PERIOD} s"),
+        rates.fold(rate, f64::min),
+    );
+    let used = cpu(server.process())? - before;
+    figures.add("The same, µs of CPU per signal", used * 1e6 / total);
+    Ok(())
+}
+
+/// Streams signals as fast as the server accepts them. Returns the number of receipts in each second.
+async fn send(server: &Server, signals: impl Iterator<Item = Result<Signal>>) -> Result<Vec<f64>> {
+    let client = server.client()?.with_deadline(DEADLINE_MAX);
+    let (mut signals, mut pending) = (signals.fuse(), VecDeque::new());
+    let (start, mut counts) = (Instant::now(), Vec::new());
+    loop {
+        while pending.len() < IN_FLIGHT
+            && let Some(signal) = signals.next()
+        {
+            pending.push_back(client.enqueue(signal?).await?);
+        }
+        let Some(oldest) = pending.pop_front() else {
+            return Ok(counts);
+        };
+        let outcome = oldest.await?;
+        ensure!(matches!(outcome, Outcome::Done(_)), "{outcome:?}");
+        let second = start.elapsed().as_secs() as usize;
+        counts.resize(second + 1, 0.0);
+        counts[second] += 1.0;
+    }
+}
