@@ -128,7 +128,7 @@ pub(crate) fn page<T>(
         }
         page.replaced.append(&mut batch.changed);
         (page.cursor, page.last) = (Some(batch.cursor), batch.is_last);
-        prefetch(replica, &mut batch.slots)?;
+        prefetch(replica, &mut batch.slots);
         let mut pass = Pass {
             applied: batch.applied,
             types: &types,
@@ -167,26 +167,21 @@ pub(crate) fn page<T>(
 }
 
 /// Reads a batch's consecutive evicted customers as one range, which is much cheaper than a lookup for each.
-fn prefetch(replica: &impl Replica, slots: &mut [Taken]) -> Result<(), ReadError> {
-    let is_evicted = |taken: &&Taken| matches!(taken.slot, Slot::Evicted(..));
+fn prefetch(replica: &impl Replica, slots: &mut [Taken]) {
     // The changed customers come first, and are scattered.
     let start = slots.partition_point(|taken| taken.before.next != Some(taken.hash));
     let unread = &mut slots[start..];
-    let count = unread.iter().filter(is_evicted).count();
-    if count == 0 {
-        return Ok(());
-    }
-    let found = replica
-        .history()
-        .evicted_from(replica.shard(), unread[0].hash, count)?;
-    for (hash, packed) in found {
+    let stored = super::scan::prefetch(
+        replica,
+        unread.iter().map(|taken| (taken.hash, &taken.slot)),
+    );
+    for (hash, packed) in stored {
         if let Ok(at) = unread.binary_search_by_key(&hash, |taken| taken.hash) {
             unread[at]
                 .waiting
                 .get_or_insert_with(|| Arc::from(&packed[..]));
         }
     }
-    Ok(())
 }
 
 /// The slots that were taken under one lock.

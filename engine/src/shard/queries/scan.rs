@@ -60,7 +60,7 @@ pub fn buckets(
         Some(batch)
     });
     batches.flat_map(move |batch| {
-        let stored = prefetch(replica, &batch);
+        let stored = prefetch(replica, batch.iter().map(|(hash, slot)| (*hash, slot)));
         batch.into_iter().map(move |(hash, slot)| {
             let unpack = |packed: &[u8]| unpack_without(packed, detail.skipped()).map(Arc::new);
             let bucket = match slot {
@@ -81,15 +81,16 @@ pub fn buckets(
 }
 
 /// Reads a batch's evicted customers together. If that fails, reading them one by one reports the error.
-fn prefetch(replica: &impl Replica, batch: &[(u64, Slot)]) -> Vec<(u64, Bytes)> {
-    let mut evicted = batch
-        .iter()
-        .filter(|(_, slot)| matches!(slot, Slot::Evicted(..)));
+pub(super) fn prefetch<'a>(
+    replica: &impl Replica,
+    batch: impl Iterator<Item = (u64, &'a Slot)>,
+) -> Vec<(u64, Bytes)> {
+    let mut evicted = batch.filter(|(_, slot)| matches!(slot, Slot::Evicted(..)));
     let (Some((first, _)), others @ 1..) = (evicted.next(), evicted.count()) else {
         return Vec::new();
     };
     let stored = replica
         .history()
-        .evicted_from(replica.shard(), *first, others + 1);
+        .evicted_from(replica.shard(), first, others + 1);
     stored.unwrap_or_default()
 }
