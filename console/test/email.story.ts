@@ -95,6 +95,27 @@ test("a template is previewed for a customer as the server renders it, and a tes
   expect(user.errors).toEqual([]);
 });
 
+test("saving a template and publishing its journey both warn of a value that the journey lacks", async () => {
+  const workspace = `values-${run}`;
+  const journey = news.replace(/subject: .* it"/, "template: issue");
+  await api.templates.put({ workspace, name: "issue", text: "Subject: News\n\nHello", actor: "kim" });
+  await api.journeys.publish({ workspace, text: journey, actor: "kim" });
+  const user = await visit(workspace, "templates/issue");
+  await user.page.getByLabel("Subject", { exact: true }).fill("Your {{ vars.tier }} news");
+  await user.click(user.button("Save template"));
+  await user.sees("reads vars.tier, which version 1 of journey news does not provide");
+  expect(await user.barriers()).toEqual([]);
+
+  await api.journeys.putDraft({ workspace, journey: "news", text: journey.replace("90d", "60d"), actor: "kim" });
+  await user.open(`/w/${workspace}/journeys/news/edit`);
+  await user.click(user.button("Publish…"));
+  await user.page
+    .getByRole("dialog")
+    .getByText(/vars\.tier.*which this journey does not provide/)
+    .waitFor();
+  expect(user.errors).toEqual([]);
+});
+
 test("a layout and a template are written with the toolbar, and the journey sends what the preview showed", async () => {
   const workspace = `toolbar-${run}`;
   await send(api, [{ who: "ann@example.com", type: "crm.synced", attributes: { city: "Oslo" } }], workspace);

@@ -139,7 +139,8 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
     if (response.saved) {
       keep(undefined);
       void refreshAll();
-      announce(`${titleOf(kind)} ${name} saved`);
+      const caveat = response.template?.journeyWarnings.length ? ", but a journey lacks a value that it uses" : "";
+      announce(`${titleOf(kind)} ${name} saved${caveat}`);
     } else if (!response.template) {
       // The next save recreates it.
       keep({ ...shown, revision: 0n });
@@ -182,6 +183,11 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
             />
           )}
           {saved?.outdated && <Notice tone="warn">{sentence(saved.warnings[0] ?? "")}</Notice>}
+          {saved?.journeyWarnings.map((warning) => (
+            <Notice key={warning} tone="warn">
+              {sentence(warning.replaceAll("`", ""))}
+            </Notice>
+          ))}
           {maySave ? who.fields : <Quiet>You can try changes in the preview, but you can’t save them.</Quiet>}
           {rest && <ErrorBox error={rest} />}
           {lacksAddress && (

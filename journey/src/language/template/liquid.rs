@@ -8,6 +8,7 @@ mod evaluate;
 mod filters;
 mod lex;
 mod loops;
+mod needs;
 mod operand;
 mod parse;
 mod render;

@@ -22,6 +22,7 @@ pub(crate) mod report;
 mod rollout;
 mod sender_warnings;
 mod state;
+pub mod template_values;
 pub mod templates;
 pub mod trial;
 pub(crate) mod ways;
@@ -119,6 +120,7 @@ impl JourneysService {
             ..self.known(space)
         };
         let templates = self.api.actions.templates(space);
+        let (workspace, source) = (space, text.clone());
         let (api, space) = (self.api.clone(), space.to_owned());
         let compile = move || -> Result<Checked, Vec<Problem>> {
             let named = templates.all().filter(|t| text.contains(&t.journey));
@@ -129,9 +131,13 @@ impl JourneysService {
             sender_warnings::add(&api, &space, &text, &templates, &mut checked);
             Ok(checked)
         };
-        tokio::task::spawn_blocking(compile)
+        let mut compiled = tokio::task::spawn_blocking(compile)
             .await
-            .map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))
+            .map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))?;
+        if let Ok(checked) = &mut compiled {
+            template_values::add(&self.api, workspace, &source, checked).await;
+        }
+        Ok(compiled)
     }
 
     async fn info(

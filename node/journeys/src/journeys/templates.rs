@@ -5,35 +5,68 @@ use crate::limits;
 use sojourn_engine::actions::email::template::{
     Library, is_layout, layout_name, missing_layout, split_name, stored_name,
 };
-use sojourn_engine::catalog::Texts;
+use sojourn_engine::catalog::{JourneyView, Texts};
 use sojourn_journey::action_kind::Destination;
 use sojourn_journey::compiled::{Body, Compiled};
+use sojourn_journey::plan::JourneyState;
+use sojourn_journey::tally::Tally;
 use sojourn_journey::template::{CLOSE, OPEN, Template, has_tags};
 use sojourn_proto::stored::CatalogDraft;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The templates that a journey names, and the saved ones that its computed names can produce.
 pub fn used_by(journey: &Compiled, saved: &Library) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
-    for email in journey
-        .actions()
-        .filter(|action| action.kind.goes_to(Destination::Relay))
-    {
-        let Body::Map(keys) = &email.body else {
-            continue;
-        };
-        match keys.get("template") {
-            Some(Body::Plain(name)) => names.extend([stored_name(&name.to_text())]),
-            Some(Body::Text(computed)) => {
-                let matching = saved
-                    .all()
-                    .filter(|t| !is_layout(t) && can_produce(computed, &t.journey));
-                names.extend(matching.map(|t| t.journey.clone()));
-            }
-            _ => {}
+    emails(journey)
+        .flat_map(|email| sent_by(email, saved))
+        .collect()
+}
+
+/// The keys of each email action.
+pub(super) fn emails(journey: &Compiled) -> impl Iterator<Item = &BTreeMap<String, Body>> {
+    journey.actions().filter_map(|action| match &action.body {
+        Body::Map(keys) if action.kind.goes_to(Destination::Relay) => Some(keys),
+        _ => None,
+    })
+}
+
+/// The templates that one email action can send.
+pub(super) fn sent_by(email: &BTreeMap<String, Body>, saved: &Library) -> Vec<String> {
+    match email.get("template") {
+        Some(Body::Plain(name)) => vec![stored_name(&name.to_text())],
+        Some(Body::Text(computed)) => {
+            let matching = saved
+                .all()
+                .filter(|t| !is_layout(t) && can_produce(computed, &t.journey));
+            matching.map(|t| t.journey.clone()).collect()
         }
+        _ => Vec::new(),
     }
-    names
+}
+
+/// The versions of a journey that customers are in or can enter.
+pub fn versions_in_use<'a>(
+    workspace: &str,
+    journey: &'a JourneyView,
+    counters: &Tally,
+) -> Vec<(u32, &'a Compiled)> {
+    let is_in_use = |number: u32| {
+        accepts_entries(journey, number)
+            || counters.total(workspace, &journey.name, number).active() > 0
+    };
+    let versions = journey
+        .versions
+        .iter()
+        .filter(|(number, _)| !journey.deleted && is_in_use(**number));
+    versions
+        .filter_map(|(number, version)| Some((*number, version.compiled.as_deref().ok()?)))
+        .collect()
+}
+
+/// A paused journey counts, because it is expected to resume.
+fn accepts_entries(journey: &JourneyView, version: u32) -> bool {
+    let previous = journey.rollout.map(|rollout| rollout.previous_version);
+    matches!(journey.state, JourneyState::Active | JourneyState::Held)
+        && (version == journey.live || Some(version) == previous)
 }
 
 /// Whether a computed name spells this one out, or has its fixed start and end, as `offer_{{ vars.plan }}` has for `offer_pro`.

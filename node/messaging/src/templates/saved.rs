@@ -9,7 +9,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::template::Syntax;
 use sojourn_node_journeys::executions::reading;
 use sojourn_node_journeys::journeys::drafts::{self, Saving};
-use sojourn_node_journeys::journeys::{figures, templates};
+use sojourn_node_journeys::journeys::{figures, template_values, templates};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
@@ -95,17 +95,33 @@ impl TemplatesService {
             .change_texts(TextKind::Template, by, call.left(), save);
         let all = changed.await.map_err(errors::not_changed)?;
         let library = self.api.actions.templates(space);
-        let template = all
+        let mut template = all
             .get(space, &name)
             .map(|one| to_proto(&self.api, &library, one));
         let mut warnings = Vec::new();
         if let Some((template, stored)) = template
-            .as_ref()
+            .as_mut()
             .zip(all.get(space, &name))
             .filter(|_| saved)
         {
             signal_types::sync::refresh(&self.api.membership).await;
-            warnings.clone_from(&template.warnings);
+            let counters = figures::loose(&self.api, call, space, "").await;
+            let mut gaps = template_values::by_template(
+                &self.api.catalog.newest(),
+                space,
+                &library,
+                &counters,
+            );
+            template
+                .journey_warnings
+                .extend(gaps.remove(&name).unwrap_or_default());
+            warnings.extend(
+                template
+                    .warnings
+                    .iter()
+                    .chain(&template.journey_warnings)
+                    .cloned(),
+            );
             if let Ok(source) = library.parsed(stored) {
                 warnings
                     .extend(source.unset_attributes(&self.api.shards.signal_types.names(space)));
@@ -169,8 +185,15 @@ impl TemplatesService {
         let space = workspace(&request.workspace)?;
         let library = self.api.actions.templates(space);
         let mut uses = std::collections::BTreeMap::new();
+        let mut gaps = std::collections::BTreeMap::new();
         if request.usage {
             let counters = figures::loose(&self.api, &call, space, "").await;
+            gaps = template_values::by_template(
+                &self.api.catalog.newest(),
+                space,
+                &library,
+                &counters,
+            );
             uses = usage::by_template(&self.api, space, &library, &counters);
         }
         let (api, name) = (self.api.clone(), request.name.clone());
@@ -188,6 +211,9 @@ impl TemplatesService {
         });
         let mut templates: Vec<v1::Template> = read.await?;
         for template in &mut templates {
+            template
+                .journey_warnings
+                .extend(gaps.remove(&template.name).unwrap_or_default());
             template.used_by = uses.remove(&template.name).unwrap_or_default();
         }
         Ok(v1::ListTemplatesResponse { templates })
@@ -263,6 +289,7 @@ fn to_proto(api: &ApiContext, library: &Library, saved: &Arc<CatalogDraft>) -> v
         actor: saved.actor.clone(),
         saved_at: saved.at,
         used_by: Vec::new(),
+        journey_warnings: Vec::new(),
         language: split_name(&saved.journey).1.unwrap_or_default().to_owned(),
         warnings: warnings.chain(variant_warning(library, saved)).collect(),
         outdated: outdated.is_some(),

@@ -2,8 +2,7 @@
 
 use crate::sending::WaitingEmails;
 use sojourn_engine::actions::email::template::{Library, layout_name, split_name};
-use sojourn_engine::catalog::{JourneyView, Texts};
-use sojourn_journey::plan::JourneyState;
+use sojourn_engine::catalog::Texts;
 use sojourn_journey::tally::Tally;
 use sojourn_node_journeys::journeys::templates;
 use sojourn_node_runtime::context::ApiContext;
@@ -26,16 +25,11 @@ pub(super) fn by_template(
     let Some(space) = view.workspace(workspace) else {
         return uses;
     };
-    for journey in space.journeys.values().filter(|journey| !journey.deleted) {
+    for journey in space.journeys.values() {
         let mut versions: BTreeMap<String, Vec<u32>> = BTreeMap::new();
-        for (number, version) in &journey.versions {
-            let has_customers = || counters.total(workspace, &journey.name, *number).active() > 0;
-            if let Ok(compiled) = version.compiled.as_deref()
-                && (accepts_entries(journey, *number) || has_customers())
-            {
-                for template in templates::used_by(compiled, saved) {
-                    versions.entry(template).or_default().push(*number);
-                }
+        for (number, compiled) in templates::versions_in_use(workspace, journey, counters) {
+            for template in templates::used_by(compiled, saved) {
+                versions.entry(template).or_default().push(number);
             }
         }
         let live = journey.live().and_then(|live| live.compiled.as_ref().ok());
@@ -49,13 +43,6 @@ pub(super) fn by_template(
         }
     }
     uses
-}
-
-/// A paused journey counts, because it is expected to resume.
-fn accepts_entries(journey: &JourneyView, version: u32) -> bool {
-    let previous = journey.rollout.map(|rollout| rollout.previous_version);
-    matches!(journey.state, JourneyState::Active | JourneyState::Held)
-        && (version == journey.live || Some(version) == previous)
 }
 
 /// Fails if journeys, waiting emails, templates or language variants depend on a text.

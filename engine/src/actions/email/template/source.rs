@@ -87,20 +87,22 @@ impl Source {
             .find_map(|(is_needed, feature)| is_needed.then_some(feature))
     }
 
+    /// Every part that can contain expressions, including header lines.
+    pub fn parts(&self) -> Vec<&template::Template> {
+        let mut parts = match self {
+            Source::Template(t) => {
+                Vec::from_iter([&t.subject, &t.body].into_iter().chain(&t.preheader))
+            }
+            Source::Layout(layout) => Vec::from_iter(layout.parts()),
+        };
+        parts.extend(self.addresses().lines());
+        parts
+    }
+
     /// Warnings about the attributes that the text reads, but no signal has set.
     pub fn unset_attributes(&self, seen: &Seen) -> Vec<String> {
-        let parts: Vec<&template::Template> = match self {
-            Source::Template(t) => {
-                let parts = [&t.subject, &t.body].into_iter().chain(&t.preheader);
-                parts.chain(t.addresses.lines()).collect()
-            }
-            Source::Layout(layout) => layout
-                .parts()
-                .iter()
-                .chain(layout.addresses.lines())
-                .collect(),
-        };
-        let found = seen.unset_attributes(parts.into_iter().flat_map(|part| part.expressions()));
+        let found =
+            seen.unset_attributes(self.parts().into_iter().flat_map(|part| part.expressions()));
         found
             .into_iter()
             .map(|(message, help)| format!("{message}: {help}"))
@@ -109,14 +111,10 @@ impl Source {
 
     /// A warning if the text has a tag that only some relays replace.
     pub fn relay_tag(&self) -> Option<String> {
-        let mut parts = match self {
-            Source::Template(t) => {
-                Vec::from_iter([&t.subject, &t.body].into_iter().chain(&t.preheader))
-            }
-            Source::Layout(layout) => Vec::from_iter(layout.parts()),
-        };
-        parts.extend(self.addresses().lines());
-        let (message, help) = parts.into_iter().find_map(template::Template::relay_tag)?;
+        let (message, help) = self
+            .parts()
+            .into_iter()
+            .find_map(template::Template::relay_tag)?;
         Some(format!("{message}: {help}"))
     }
 

@@ -1,0 +1,204 @@
+//! Finds the values that a text needs in any of its branches, without rendering it.
+
+use super::condition::Condition;
+use super::tree::{Node, Operand, Pipeline, Step};
+use crate::compiled::FactPath;
+use crate::expr::Expression;
+use crate::template::Template;
+use crate::value::Value;
+
+impl Template {
+    /// The values that the text needs but would not get. `lacks` names the part of a path that is unavailable, if any is.
+    ///
+    /// A value is not needed if it has an available default, or is only read in an `if` that tests whether it is set.
+    pub fn unmet_needs(&self, lacks: &dyn Fn(&FactPath) -> Option<String>) -> Vec<String> {
+        let program = self.program();
+        let search = Search {
+            expressions: program.map_or(&[][..], |p| p.expressions.as_slice()),
+            lacks,
+        };
+        let mut found = program.map(|p| search.nodes(&p.nodes)).unwrap_or_default();
+        for placeholder in self.placeholders() {
+            found.extend(unless_any_is_met(
+                placeholder.expressions().map(|e| search.expression(e)),
+            ));
+        }
+        found
+    }
+}
+
+/// The unmet needs of the first alternative, unless another can take its place.
+fn unless_any_is_met(mut alternatives: impl Iterator<Item = Vec<String>>) -> Vec<String> {
+    let first = alternatives.next();
+    first
+        .filter(|_| alternatives.all(|unmet| !unmet.is_empty()))
+        .unwrap_or_default()
+}
+
+struct Search<'a> {
+    expressions: &'a [Expression],
+    lacks: &'a dyn Fn(&FactPath) -> Option<String>,
+}
+
+impl Search<'_> {
+    fn lacking(&self, expression: &Expression) -> Vec<String> {
+        expression
+            .builtins()
+            .iter()
+            .chain(expression.mentions())
+            .filter_map(self.lacks)
+            .collect()
+    }
+
+    fn expression(&self, expression: &Expression) -> Vec<String> {
+        let mut found = self.lacking(expression);
+        found.retain(|name| !expression.source.contains(&format!("has({name})")));
+        found
+    }
+
+    fn operands<'o>(&self, all: impl IntoIterator<Item = &'o Operand>) -> Vec<String> {
+        all.into_iter().flat_map(|one| self.operand(one)).collect()
+    }
+
+    fn operand(&self, operand: &Operand) -> Vec<String> {
+        match operand {
+            Operand::Literal(_) | Operand::Blank | Operand::Empty => Vec::new(),
+            Operand::Range(ends) => self.operands(ends.iter()),
+            Operand::Expression(at, _) => self.expression(&self.expressions[*at]),
+            Operand::Path(path) => {
+                let mut found = unless_any_is_met(
+                    path.globals
+                        .iter()
+                        .map(|(at, _)| self.lacking(&self.expressions[*at])),
+                );
+                for step in &path.steps {
+                    if let Step::Index(index) = step {
+                        found.extend(self.operand(index));
+                    }
+                }
+                found
+            }
+        }
+    }
+
+    fn pipeline(&self, pipeline: &Pipeline) -> Vec<String> {
+        let mut found = self.operand(&pipeline.input);
+        for call in &pipeline.calls {
+            let unmet = self.operands(call.arguments.iter().chain(&call.option));
+            if call.filter.name != "default" {
+                found.extend(unmet);
+            } else if unmet.is_empty() {
+                found.clear();
+            }
+        }
+        found
+    }
+
+    /// Adds the values whose presence the condition tests to `optional`.
+    fn condition(&self, condition: &Condition, optional: &mut Vec<String>) -> Vec<String> {
+        match condition {
+            Condition::Value(tested)
+            | Condition::Compare(tested, _, Operand::Blank | Operand::Literal(Value::Null)) => {
+                optional.extend(match tested {
+                    Operand::Expression(at, _) => self.lacking(&self.expressions[*at]),
+                    _ => self.operand(tested),
+                });
+                Vec::new()
+            }
+            Condition::Compare(left, _, right) => self.operands([left, right]),
+            Condition::Not(inner) => self.condition(inner, optional),
+            Condition::Chain(links) => links
+                .iter()
+                .flat_map(|(link, _)| self.condition(link, optional))
+                .collect(),
+        }
+    }
+
+    fn nodes(&self, nodes: &[Node]) -> Vec<String> {
+        nodes.iter().flat_map(|node| self.node(node)).collect()
+    }
+
+    fn node(&self, node: &Node) -> Vec<String> {
+        match node {
+            Node::Text(_) | Node::Raw(_) | Node::Break | Node::Continue | Node::Count(..) => {
+                Vec::new()
+            }
+            Node::Output(pipeline) | Node::Assign(_, pipeline) => self.pipeline(pipeline),
+            Node::Capture(_, body) | Node::IfChanged(body) => self.nodes(body),
+            Node::Cycle { values, .. } => self.operands(values),
+            Node::If(branches) => {
+                let (mut found, mut optional) = (Vec::new(), Vec::new());
+                for (condition, body) in branches {
+                    found.extend(
+                        condition
+                            .iter()
+                            .flat_map(|c| self.condition(c, &mut optional)),
+                    );
+                    found.extend(self.nodes(body));
+                }
+                found.retain(|name| !optional.contains(name));
+                found
+            }
+            Node::Case(subject, branches) => {
+                let inner = branches
+                    .iter()
+                    .flat_map(|(values, body)| [self.operands(values), self.nodes(body)]);
+                inner.flatten().chain(self.operand(subject)).collect()
+            }
+            Node::For(each) | Node::TableRow(each) => {
+                let head = [&each.limit, &each.offset, &each.columns]
+                    .into_iter()
+                    .flatten()
+                    .chain([&each.collection]);
+                [
+                    self.operands(head),
+                    self.nodes(&each.body),
+                    self.nodes(&each.otherwise),
+                ]
+                .concat()
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::template::Syntax;
+
+    #[test]
+    fn a_value_is_needed_unless_the_text_allows_for_its_absence() {
+        let needed = [
+            "{{ vars.new }}",
+            "{{ vars['new'].name | upcase }}",
+            "{{ vars.old | append: vars.new }}",
+            "{{ vars.new | default: vars.new }}",
+            "{% if vars.new == 'pro' %}a{% endif %}",
+            "{% if vars.old %}a{% else %}{{ vars.new }}{% endif %}",
+            "{% if vars.new %}a{% endif %}{{ vars.new }}",
+            "{% for item in vars.new %}{{ item.name }}{% endfor %}",
+            "{% case vars.new %}{% when 1 %}a{% endcase %}",
+        ];
+        let optional = [
+            "{{ vars.old }} vars.new",
+            "{{ vars.new | default: vars.old }}",
+            "{{ vars.old | default: vars.new | upcase }}",
+            "{{ has(vars.new) ? vars.new : 'a' }}",
+            "{% if vars.new %}{{ vars.new.name }}{% endif %}",
+            "{% unless vars.new == blank %}{{ vars.new }}{% endunless %}",
+            "{% raw %}{{ vars.new }}{% endraw %}",
+        ];
+        let lacks = |path: &FactPath| (path.0[1] != "old").then(|| path.0[..2].join("."));
+        let unmet = |text| {
+            Template::parse_as(text, Syntax::Liquid)
+                .unwrap()
+                .unmet_needs(&lacks)
+        };
+        for text in needed {
+            assert_eq!(unmet(text), ["vars.new"], "{text}");
+        }
+        for text in optional {
+            assert!(unmet(text).is_empty(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! Warns of values that a template reads but a journey does not provide. Templates are not versioned with their journeys,
+//! so each must suit every version in use.
+
+use super::{figures, templates};
+use sojourn_engine::actions::email::template::{Library, layout_name};
+use sojourn_engine::catalog::{VersionView, View};
+use sojourn_journey::compile::Checked;
+use sojourn_journey::compiled::{Body, Compiled, FactPath};
+use sojourn_journey::document::{self, Kind, Node};
+use sojourn_journey::problem::{Problem, Severity};
+use sojourn_journey::tally::Tally;
+use sojourn_journey::value::Value;
+use sojourn_node_runtime::context::ApiContext;
+use sojourn_node_runtime::forward::context::CallContext;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// A value that an email would lack.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Gap {
+    /// The template or variant that is sent.
+    template: String,
+    /// Its layout, if that is what reads the value.
+    layout: Option<String>,
+    value: String,
+}
+
+impl Gap {
+    fn describe(&self, journey: &str) -> String {
+        let reader = match &self.layout {
+            Some(layout) => format!("layout `{layout}`"),
+            None => format!("template `{}`", self.template),
+        };
+        format!(
+            "{reader} reads `{}`, which {journey} does not provide",
+            self.value
+        )
+    }
+
+    fn in_version(&self, journey: &str, version: u32) -> String {
+        let gap = self.describe(&format!("version {version} of journey `{journey}`"));
+        format!(
+            "{gap}, so its emails may fail or be incomplete: add a default, or move its customers to a version that has the value"
+        )
+    }
+}
+
+/// Names the variable, action result or fact that a path needs, unless the journey or the email's `with` provides it.
+fn lacks(journey: &Compiled, with: Option<&Body>, path: &FactPath) -> Option<String> {
+    let [root, name, ..] = path.0.as_slice() else {
+        return None;
+    };
+    let is_passed = match with {
+        None => false,
+        Some(Body::Map(with)) => with.contains_key(name),
+        Some(Body::Plain(with)) => matches!(with, Value::Map(with) if with.contains_key(name)),
+        // A computed map may have any key.
+        Some(_) => true,
+    };
+    let is_provided = match root.as_str() {
+        "vars" => {
+            is_passed
+                || journey
+                    .variables
+                    .iter()
+                    .any(|v| v.name == *name && v.from.is_some())
+        }
+        "action" => journey
+            .actions()
+            .any(|action| action.awaited.as_ref() == Some(name)),
+        "customer" | "execution" | "now" | "signal" => true,
+        _ => {
+            let overlaps = |kept: &FactPath| kept.0.iter().zip(&path.0).all(|(a, b)| a == b);
+            return (!journey.facts.paths.iter().any(overlaps)).then(|| path.to_string());
+        }
+    };
+    (!is_provided).then(|| FactPath(path.0[..2].to_vec()).to_string())
+}
+
+fn gaps(journey: &Compiled, library: &Library) -> BTreeSet<Gap> {
+    let mut found = BTreeSet::new();
+    for email in templates::emails(journey) {
+        let lacking = |path: &FactPath| lacks(journey, email.get("with"), path);
+        let names = templates::sent_by(email, library);
+        for sent in names.iter().flat_map(|name| library.with_variants(name)) {
+            let layouts = layout_name(sent)
+                .into_iter()
+                .flat_map(|name| library.with_variants(name));
+            for text in layouts.chain([sent]) {
+                let Ok(source) = library.parsed(text) else {
+                    continue;
+                };
+                let values = source
+                    .parts()
+                    .into_iter()
+                    .flat_map(|part| part.unmet_needs(&lacking));
+                found.extend(values.map(|value| Gap {
+                    template: sent.journey.clone(),
+                    layout: (text.journey != sent.journey).then(|| text.journey.clone()),
+                    value,
+                }));
+            }
+        }
+    }
+    found
+}
+
+/// The warnings about each template and layout, for all journey versions in use.
+pub fn by_template(
+    view: &View,
+    space: &str,
+    library: &Library,
+    counters: &Tally,
+) -> BTreeMap<String, BTreeSet<String>> {
+    let mut warnings: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+    for journey in view
+        .workspace(space)
+        .into_iter()
+        .flat_map(|w| w.journeys.values())
+    {
+        for (number, compiled) in templates::versions_in_use(space, journey, counters) {
+            for gap in gaps(compiled, library) {
+                for name in gap.layout.iter().chain([&gap.template]) {
+                    warnings
+                        .entry(name.clone())
+                        .or_default()
+                        .insert(gap.in_version(&journey.name, number));
+                }
+            }
+        }
+    }
+    warnings
+}
+
+/// Adds warnings about a journey that was compiled from `text`, and about its other versions that still have customers.
+pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut Checked) {
+    let (library, view) = (api.actions.templates(space), api.catalog.newest());
+    let (name, mut found) = (&checked.compiled.name, BTreeMap::new());
+    for gap in gaps(&checked.compiled, &library) {
+        let help = "declare a variable, pass the value in the email's `with`, or give it a default in the template";
+        found.insert(gap.describe("this journey"), (gap, Some(help.to_owned())));
+    }
+    // Counting customers may involve other nodes, so it is done only if it matters.
+    let has_gaps = |version: &VersionView| {
+        version
+            .compiled
+            .as_deref()
+            .is_ok_and(|compiled| !gaps(compiled, &library).is_empty())
+    };
+    if let Some(journey) = view.workspace(space).and_then(|w| w.journeys.get(name))
+        && journey.versions.values().any(|version| has_gaps(version))
+    {
+        let counters = figures::loose(api, &CallContext::internal(), space, name).await;
+        for (number, compiled) in templates::versions_in_use(space, journey, &counters) {
+            if counters.total(space, name, number).active() > 0
+                && journey.versions[&number].text != text
+            {
+                found.extend(
+                    gaps(compiled, &library)
+                        .into_iter()
+                        .map(|gap| (gap.in_version(name, number), (gap, None))),
+                );
+            }
+        }
+    }
+    let root = (!found.is_empty())
+        .then(|| document::read(text).ok())
+        .flatten();
+    for (message, (gap, help)) in found {
+        let place = root.as_ref().and_then(|root| find(root, &gap));
+        let (path, line, column) = place.unwrap_or((String::new(), 1, 1));
+        let path = path.trim_start_matches('.').to_owned();
+        checked.warnings.push(Problem {
+            path,
+            line,
+            column,
+            message,
+            help,
+            severity: Severity::Warning,
+            code: None,
+        });
+    }
+}
+
+fn entry<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
+    let Kind::Map(entries) = &node.kind else {
+        return None;
+    };
+    entries
+        .iter()
+        .find(|entry| entry.0.name == key)
+        .map(|entry| &entry.1)
+}
+
+/// The path, line and column of the first email that names the template without passing the value.
+fn find(node: &Node, gap: &Gap) -> Option<(String, u32, u32)> {
+    if let Some(Node {
+        kind: Kind::Text(name),
+        line,
+        column,
+        ..
+    }) = entry(node, "template")
+    {
+        let passed =
+            entry(node, "with").and_then(|with| entry(with, gap.value.strip_prefix("vars.")?));
+        let is_named = name.split('.').next() == gap.template.split('.').next();
+        return (is_named && passed.is_none()).then(|| (".template".to_owned(), *line, *column));
+    }
+    let below = |step: String, child: &Node| {
+        find(child, gap).map(|(path, line, column)| (format!("{step}{path}"), line, column))
+    };
+    match &node.kind {
+        Kind::List(items) => items
+            .iter()
+            .enumerate()
+            .find_map(|(at, item)| below(format!("[{at}]"), item)),
+        Kind::Map(entries) => entries
+            .iter()
+            .find_map(|(key, value)| below(format!(".{}", key.name), value)),
+        _ => None,
+    }
+}
