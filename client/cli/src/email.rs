@@ -32,9 +32,12 @@ pub(super) fn print(email: &Email, html: bool, output: &mut Output) {
 }
 
 pub(super) fn warn(warnings: &[String], output: &mut Output) {
-    for warning in warnings {
-        output.talk(format_args!("warning: {}", printable(warning)));
-    }
+    let problems = warnings.iter().map(|text| sojourn_proto::v1::Problem {
+        message: printable(text),
+        warning: true,
+        ..Default::default()
+    });
+    crate::problems::tell_wire("", &Vec::from_iter(problems), output);
 }
 
 pub(super) fn to_json(email: Option<&Email>) -> Value {

@@ -1,72 +1,140 @@
-//! Prints the errors and warnings in a file, with their positions.
+//! Prints errors and warnings with their positions, and summarises warnings that differ only in a name or position.
 
 use crate::Output;
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_proto::v1;
+use std::collections::BTreeMap;
 use std::path::Path;
+
+/// The number of similar warnings from which they are summarised.
+const REPEATS: usize = 3;
+
+/// A problem and its file, which may be empty.
+type Located = (String, v1::Problem);
+
+fn locate(path: &Path, p: &Problem) -> Located {
+    let problem = v1::Problem {
+        path: p.path.clone(),
+        line: p.line,
+        column: p.column,
+        message: p.message.clone(),
+        help: p.help.clone().unwrap_or_default(),
+        warning: p.severity == Severity::Warning,
+        ..Default::default()
+    };
+    (path.display().to_string(), problem)
+}
 
 /// Prints the problems that the compiler found.
 pub(crate) fn tell(path: &Path, problems: &[Problem], output: &mut Output) {
-    for problem in problems {
-        output.talk(line(path, problem));
-    }
-}
-
-/// `loan.yaml:12:5: error: stages[2].to: no such stage` and, below it, what to do.
-pub(crate) fn line(path: &Path, p: &Problem) -> String {
-    let severity = match p.severity {
-        Severity::Warning => "warning",
-        Severity::Error => "error",
-    };
-    located(
-        &path.display().to_string(),
-        p.line,
-        p.column,
-        severity,
-        &p.path,
-        &p.message,
-        p.help.as_deref(),
-    )
+    tell_all(problems.iter().map(|p| locate(path, p)), output);
 }
 
 /// Prints the problems that a server found.
 pub(crate) fn tell_wire(file: &str, problems: &[v1::Problem], output: &mut Output) {
-    for p in problems {
-        let severity = if p.warning { "warning" } else { "error" };
-        output.talk(located(
-            file,
-            p.line,
-            p.column,
-            severity,
-            &p.path,
-            &p.message,
-            Some(&p.help),
-        ));
+    tell_all(
+        problems.iter().map(|p| (file.to_owned(), p.clone())),
+        output,
+    );
+}
+
+/// Prints the problems of several files.
+pub(crate) fn tell_all(problems: impl Iterator<Item = Located>, output: &mut Output) {
+    let problems = Vec::from_iter(problems);
+    let wording = |p: &v1::Problem| {
+        (
+            String::from_iter(p.message.split('`').step_by(2)),
+            p.help.clone(),
+            p.warning,
+        )
+    };
+    let mut groups: BTreeMap<_, Vec<&Located>> = BTreeMap::new();
+    for one in &problems {
+        groups.entry(wording(&one.1)).or_default().push(one);
+    }
+    for one in &problems {
+        let group = &groups[&wording(&one.1)];
+        if !one.1.warning || group.len() < REPEATS {
+            output.talk(in_full(one));
+        } else if std::ptr::eq(one, group[0]) {
+            let others = Vec::from_iter(group[1..].iter().map(|other| difference(one, other)));
+            output.talk(format_args!(
+                "{}\n    and {} more like this: {}",
+                in_full(one),
+                others.len(),
+                others.join(", ")
+            ));
+        }
     }
 }
 
-fn located(
-    file: &str,
-    line: u32,
-    column: u32,
-    severity: &str,
-    path: &str,
-    message: &str,
-    help: Option<&str>,
-) -> String {
-    let path = if path.is_empty() {
-        String::new()
-    } else {
-        format!("{path}: ")
-    };
-    let help = help
-        .filter(|h| !h.is_empty())
-        .map(|h| format!("\n    help: {h}"))
-        .unwrap_or_default();
+/// The names and the position that set a warning apart from the first of its kind.
+fn difference(first: &Located, (file, p): &Located) -> String {
+    let parts = p.message.split('`').zip(first.1.message.split('`'));
+    let mut words = Vec::from_iter(
+        parts
+            .filter(|(own, first)| own != first)
+            .map(|(own, _)| format!("`{own}`")),
+    );
+    match (*file == first.0, p.line) {
+        (true, 0) => {}
+        (true, line) => words.push(format!("on line {line}")),
+        (false, 0) => words.push(format!("in {file}")),
+        (false, line) => words.push(format!("in {file}:{line}")),
+    }
+    words.join(" ")
+}
+
+/// `loan.yaml:12:5: error: stages[2].to: no such stage` and, below it, what to do.
+pub(crate) fn line(path: &Path, problem: &Problem) -> String {
+    in_full(&locate(path, problem))
+}
+
+fn in_full((file, p): &Located) -> String {
     // Line 0 stands for the whole file.
-    let place = match line {
-        0 => file.to_owned(),
-        _ => format!("{file}:{line}:{column}"),
+    let place = match p.line {
+        0 => file.clone(),
+        line => format!("{file}:{line}:{}", p.column),
     };
-    format!("{place}: {severity}: {path}{message}{help}")
+    let severity = if p.warning { "warning" } else { "error" };
+    let mut parts = vec![
+        place.as_str(),
+        severity,
+        p.path.as_str(),
+        p.message.as_str(),
+    ];
+    parts.retain(|part| !part.is_empty());
+    match p.help.as_str() {
+        "" => parts.join(": "),
+        help => format!("{}\n    help: {help}", parts.join(": ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn printed(warning: bool, names: &[(&str, &str)]) -> String {
+        let problems = (1..).zip(names).map(|(line, (name, help))| v1::Problem {
+            line,
+            column: 1,
+            message: format!("`{name}` is unknown"),
+            help: (*help).to_owned(),
+            warning,
+            ..Default::default()
+        });
+        let (mut output, captured) = Output::captured();
+        tell_wire("f", &Vec::from_iter(problems), &mut output);
+        captured.talk()
+    }
+
+    #[test]
+    fn a_summary_hides_no_name_suggestion_or_error() {
+        let names = [("a", ""), ("b", "try `be`"), ("c", ""), ("d", "")];
+        let expected = "f:1:1: warning: `a` is unknown\n    and 2 more like this: `c` on line 3, `d` on line 4\n\
+                        f:2:1: warning: `b` is unknown\n    help: try `be`\n";
+        assert_eq!(printed(true, &names), expected);
+        assert_eq!(printed(true, &names[..3]).matches("warning").count(), 3);
+        assert_eq!(printed(false, &names).matches("error").count(), 4);
+    }
 }
