@@ -45,7 +45,11 @@ const omitted = {
   "sojourn/v1/executions.proto": { rpcs: ["Migrate", "GetReceipt"], messages: /^(MigrateRequest|GetReceipt)/ },
   "sojourn/v1/paths.proto": { rpcs: ["Traces"], messages: /Trace/, imports: "sojourn/v1/table.proto" },
   "sojourn/v1/sending.proto": { rpcs: ["GetShard"], messages: /ShardSending/ },
-  "sojourn/v1/workspaces.proto": { rpcs: ["Rehearse"], messages: /^Rehears/, imports: "sojourn/v1/signals.proto" },
+  "sojourn/v1/workspaces.proto": {
+    rpcs: ["Rehearse", "ListApplied", "RecordApplied"],
+    messages: /^Rehears|Applied/,
+    imports: "sojourn/v1/signals.proto",
+  },
 };
 for (const file of set.file) {
   const omit = omitted[file.name];

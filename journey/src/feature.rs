@@ -247,6 +247,8 @@ pub enum Feature {
     FormerStaff,
     /// Email settings that are saved in the catalog.
     EmailSetup,
+    /// The record of what `apply` has saved, and of who has changed it since.
+    Drift,
     /// Uploaded pictures.
     Pictures,
 }
@@ -400,6 +402,7 @@ impl Feature {
             Feature::CustomerImport => (10, "customer imports"),
             Feature::ErasureMatching => (10, "erasing hook events by identifier"),
             Feature::EmailSetup => (10, "saved email settings"),
+            Feature::Drift => (10, "drift detection"),
             Feature::Pictures => (10, "uploaded pictures"),
             Feature::FormerStaff => (10, "the record of removed staff"),
         }

@@ -2,6 +2,7 @@
 
 mod alerts;
 mod apply;
+mod apply_team;
 mod capacity;
 mod definition_files;
 mod demo;

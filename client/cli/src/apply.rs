@@ -7,6 +7,8 @@ mod cautions;
 mod connections;
 mod diff;
 mod directory;
+mod drift;
+mod fingerprints;
 mod local;
 mod object;
 mod plan;
@@ -22,6 +24,7 @@ mod yaml;
 use crate::exit::{CliError, Exit};
 use crate::show::count_of;
 use crate::{ActorArgs, GlobalOpts, Output};
+use drift::OnDrift;
 use futures_util::future::BoxFuture;
 use local::Objects;
 use object::{File, Kind, Problem};
@@ -44,6 +47,12 @@ pub struct ApplyArgs {
     /// Also delete the journeys, templates and other objects that have no file
     #[arg(long)]
     prune: bool,
+    /// What to do about objects that were changed outside `apply` [default: ask in a terminal, otherwise overwrite with a warning]
+    #[arg(long, value_name = "ACTION")]
+    on_drift: Option<OnDrift>,
+    /// Name to look up under `per_workspace` in the files [default: the workspace's name]
+    #[arg(long, value_name = "NAME")]
+    values_for: Option<String>,
     /// Allow changes to disabled endpoints, which enables them and sends their waiting webhooks
     #[arg(long)]
     enable_endpoints: bool,
@@ -66,7 +75,7 @@ pub(super) async fn run(
         }
     });
     let (client, mut plan) = tokio::select! {
-        checked = check_directory(args, global) => checked?,
+        checked = prepare(args, global, output) => checked?,
         () = &mut interrupt => return Err(CliError::new(Exit::Interrupted, "interrupted; nothing was changed")),
     };
     report::problems(root, &plan.problems, output);
@@ -81,6 +90,7 @@ pub(super) async fn run(
     } else if let Some(client) = client.filter(|_| !args.dry_run) {
         let told = plan.problems.len();
         (statuses, failure) = execute(&client, &mut plan, interrupt).await;
+        record(&client, &mut plan, &statuses, args.by.name()).await;
         report::problems(root, &plan.problems[told..], output);
     }
     if output.json() {
@@ -103,14 +113,40 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
+/// Plans the changes and, in a terminal, asks what to do about drift.
+async fn prepare(
+    args: &ApplyArgs,
+    global: &GlobalOpts,
+    output: &mut Output,
+) -> Result<(Option<Client>, Plan), CliError> {
+    let (mut client, mut plan) = check_directory(args, args.on_drift, global).await?;
+    let asks = args.on_drift.is_none() && !args.dry_run && output.is_interactive();
+    let mut answered = Vec::new();
+    // An answer can take a long time, and covers only the changes that were listed.
+    while asks && plan.drift.iter().any(|drift| !answered.contains(drift)) {
+        answered = plan.drift;
+        for drift in &answered {
+            output.talk(drift.describe());
+        }
+        let choice = OnDrift::ask().await?;
+        (client, plan) = check_directory(args, Some(choice), global).await?;
+    }
+    Ok((client, plan))
+}
+
 /// Plans the changes. If a file cannot be read, the plan has only problems, and no server is called.
 async fn check_directory(
     args: &ApplyArgs,
+    on_drift: Option<OnDrift>,
     global: &GlobalOpts,
 ) -> Result<(Option<Client>, Plan), CliError> {
     let mut unread = Plan::default();
     let files = directory::read(&args.directory, &mut unread.problems)?;
-    let objects = local::parse(&files, &mut unread.problems);
+    let objects = local::parse(
+        &files,
+        args.values_for.as_ref().unwrap_or(&global.workspace),
+        &mut unread.problems,
+    );
     if objects.is_empty() && !unread.problems.iter().any(Problem::is_error) {
         // With --prune, the wrong directory would otherwise empty the workspace.
         let why = "there are no definitions in this directory; `sojourn pull DIR` writes one to start from";
@@ -125,7 +161,7 @@ async fn check_directory(
         actor: args.by.name(),
         note: args.note.as_deref().unwrap_or_default(),
     };
-    let checked = check(&client, &objects, &steps, args).await;
+    let checked = check(&client, objects, &steps, args, on_drift).await;
     let mut plan = checked.map_err(|error| match error.code() {
         Code::Unsupported => CliError::no("the server runs a release without `apply`; upgrade it"),
         _ => CliError::reading(error),
@@ -154,18 +190,33 @@ fn kinds(objects: &Objects) -> BTreeSet<Kind> {
 /// Works out and rehearses the changes, without making any.
 async fn check(
     client: &Client,
-    objects: &Objects,
+    mut objects: Objects,
     steps: &Steps<'_>,
     args: &ApplyArgs,
+    on_drift: Option<OnDrift>,
 ) -> Result<Plan, Error> {
-    let mut kinds = kinds(objects);
+    let mut kinds = kinds(&objects);
     if args.prune {
         kinds.extend(Kind::ALL.into_iter().filter(|kind| kind.folder().is_some()));
     }
     let remote = remote::read(client, &kinds).await?;
-    let mut plan = plan::compare(objects, &remote, steps, args.prune);
+    let mut plan = plan::compare(&objects, &remote, steps, args.prune);
     plan.rehearse(client, &remote).await?;
-    let cautions = cautions::find(&plan, objects, &remote, args.enable_endpoints);
+    if let Some(records) = drift::records(client).await? {
+        let (found, mut unrecorded) = drift::find(&objects, &remote, &plan, &records, args.prune);
+        if on_drift == Some(OnDrift::Keep) && !found.is_empty() {
+            objects = drift::keep(&found, &objects, &remote, &mut unrecorded);
+            plan = plan::compare(&objects, &remote, steps, args.prune);
+            plan.rehearse(client, &remote).await?;
+        }
+        plan.problems
+            .extend(found.iter().map(|drift| drift.problem(on_drift)));
+        (plan.drift, plan.unrecorded) = (found, unrecorded);
+    } else if matches!(on_drift, Some(OnDrift::Stop | OnDrift::Keep)) {
+        let why = "detecting drift needs feature level 10; finish upgrading the cluster, or omit --on-drift";
+        plan.problems.push(Problem::error("", why));
+    }
+    let cautions = cautions::find(&plan, &objects, &remote, args.enable_endpoints);
     plan.problems.extend(cautions);
     Ok(plan)
 }
@@ -219,6 +270,25 @@ async fn execute(
         }
     }
     (statuses, failure)
+}
+
+/// Records the objects that now match the directory, also after a run that stopped partway.
+async fn record(client: &Client, plan: &mut Plan, statuses: &[Status], actor: &str) {
+    let results = plan.changes.iter().zip(statuses);
+    let pending: BTreeSet<_> = results
+        .filter(|(_, status)| **status != Status::Applied)
+        .map(|(change, _)| change.key.clone())
+        .collect();
+    let mut done = std::mem::take(&mut plan.unrecorded);
+    done.retain(|id, _| fingerprints::locate(id).is_some_and(|(key, _)| !pending.contains(&key)));
+    if !done.is_empty()
+        && let Err(error) = client.record_applied(done, actor).await
+    {
+        let why = format!(
+            "cannot record what was applied: {error}; run the command again, so that later runs detect drift correctly"
+        );
+        plan.problems.push(Problem::warning("", why));
+    }
 }
 
 /// Sends one change, and returns its warnings.
@@ -275,7 +345,7 @@ pub fn apply_files<'a>(
     Box::pin(async move {
         let files = Vec::from_iter(files.into_iter().map(|(path, text)| File { path, text }));
         let mut problems = Vec::new();
-        let objects = local::parse(&files, &mut problems);
+        let objects = local::parse(&files, client.workspace(), &mut problems);
         first_error(&problems)?;
         let workspace = client.workspace();
         let steps = Steps {

@@ -82,17 +82,21 @@ impl Output {
         }
     }
 
+    /// Whether someone can answer questions.
+    pub(super) fn is_interactive(&self) -> bool {
+        self.terminal && !self.json && std::io::stdin().is_terminal()
+    }
+
     /// Asks a yes-or-no question; anything but yes is no. `None` if there is no terminal to ask on, or output is for programs.
     pub(super) fn confirm(&mut self, question: &str) -> Option<bool> {
-        let stdin = std::io::stdin();
-        if !self.terminal || self.json || !stdin.is_terminal() {
+        if !self.is_interactive() {
             return None;
         }
         // a question that cannot be shown or read gets no yes
         let _ = write!(self.talk, "{question} [y/N] ");
         let _ = self.talk.flush();
         let mut answer = String::new();
-        let _ = stdin.read_line(&mut answer);
+        let _ = std::io::stdin().read_line(&mut answer);
         Some(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
     }
 

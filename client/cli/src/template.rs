@@ -300,6 +300,7 @@ fn to_json(template: &Template) -> Value {
         "language": Some(&template.language).filter(|tag| !tag.is_empty()),
         "outdated": template.outdated,
         "warnings": template.warnings,
+        "journey_warnings": template.journey_warnings,
         "used_by": users(template),
         "revision": template.revision,
         "actor": template.actor,

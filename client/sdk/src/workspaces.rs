@@ -116,6 +116,37 @@ impl Client {
         Ok(response.await?.results)
     }
 
+    /// Lists what `sojourn apply` last saved in this workspace, and who last changed each definition.
+    ///
+    /// # Errors
+    /// The cluster's feature level is below 10.
+    pub async fn applied(&self) -> Result<v1::ListAppliedResponse, Error> {
+        let request = v1::ListAppliedRequest {
+            workspace: self.workspace().to_owned(),
+        };
+        self.call_patiently(rpc::workspaces::ListApplied, request)
+            .await
+    }
+
+    /// Records the fingerprints of applied definitions. An empty one removes the record.
+    ///
+    /// # Errors
+    /// As [`Client::applied`].
+    pub async fn record_applied(
+        &self,
+        fingerprints: impl IntoIterator<Item = (String, String)>,
+        actor: &str,
+    ) -> Result<(), Error> {
+        let request = v1::RecordAppliedRequest {
+            workspace: self.workspace().to_owned(),
+            fingerprints: fingerprints.into_iter().collect(),
+            actor: actor.to_owned(),
+        };
+        self.call(rpc::workspaces::RecordApplied, request)
+            .await
+            .map(drop)
+    }
+
     /// Reopens a deleted workspace.
     ///
     /// # Errors

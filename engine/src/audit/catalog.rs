@@ -178,6 +178,7 @@ fn describe(row: &mut Row, state: &CatalogState, change: &Change) {
         Change::Dashboard(text) => row.text("dashboard", text),
         Change::DashboardTypes(new) => row.object(&new.workspace, "dashboard", &new.journey),
         Change::DashboardSchedule(text) => row.text("dashboard schedule", text),
+        Change::Applied(new) => row.object(&new.workspace, "workspace", &new.workspace),
         Change::Picture(picture) => row.text("picture", picture),
         Change::EmailSettings(new) => row
             .object("", "email settings", "")

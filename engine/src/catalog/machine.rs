@@ -1,5 +1,6 @@
 //! The catalog's replicated state. Applying an entry involves no compilation or validation.
 
+mod applied;
 mod apply;
 mod checkpoint;
 mod convert;
@@ -67,6 +68,8 @@ pub struct CatalogState {
     pub dashboard_schedules: Texts,
     /// Templates of e-mails.
     pub templates: Texts,
+    /// For each definition, the fingerprint that `sojourn apply` recorded and its last editor.
+    pub applied: Texts,
     /// Pictures for emails.
     pub pictures: Texts,
     /// The saved email settings.

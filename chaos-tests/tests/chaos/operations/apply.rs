@@ -51,7 +51,7 @@ fn original(path: &str) -> Result<&'static str> {
 }
 
 /// Writes the directory as `site`, and returns its path.
-fn write_directory(files: &Files) -> Result<String> {
+pub fn write_directory(files: &Files) -> Result<String> {
     for (path, text) in DIRECTORY.split("=== ").filter_map(|f| f.split_once('\n')) {
         files.write(&format!("site/{path}"), text)?;
     }
@@ -59,7 +59,7 @@ fn write_directory(files: &Files) -> Result<String> {
 }
 
 /// Writes a file of the directory with one part of its original text replaced.
-fn edit(files: &Files, path: &str, from: &str, to: &str) -> Result<()> {
+pub fn edit(files: &Files, path: &str, from: &str, to: &str) -> Result<()> {
     let text = original(path)?;
     says(text, from)?;
     let edited = text.replacen(from, to, 1);
@@ -80,7 +80,7 @@ fn read_all(root: &Path, folder: &Path, texts: &mut BTreeMap<String, String>) ->
 }
 
 /// Pulls a workspace into a new directory, and returns that with its files.
-async fn pull(cli: &Cli) -> Result<(Files, BTreeMap<String, String>)> {
+pub async fn pull(cli: &Cli) -> Result<(Files, BTreeMap<String, String>)> {
     let (files, mut texts) = (Files::new()?, BTreeMap::new());
     let root = files.path("");
     cli.ends(0, &["pull", &root]).await?;

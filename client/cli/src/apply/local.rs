@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) type Objects = BTreeMap<Key, Object>;
 
-/// Parses every file. Definitions that the server parses are only checked for their names.
-pub(super) fn parse(files: &[File], problems: &mut Vec<Problem>) -> Objects {
+/// Parses every file, with the values for `workspace`. Definitions that the server parses are only checked for their names.
+pub(super) fn parse(files: &[File], workspace: &str, problems: &mut Vec<Problem>) -> Objects {
     let (tests, others): (Vec<&File>, Vec<&File>) = files.iter().partition(|f| is_test(f));
     let mut versions = BTreeSet::new();
     let mut by_journey: BTreeMap<&str, Vec<File>> = BTreeMap::new();
@@ -32,7 +32,13 @@ pub(super) fn parse(files: &[File], problems: &mut Vec<Problem>) -> Objects {
             continue;
         };
         let path = file.path.clone();
-        let (name, content) = match definition(kind, file) {
+        let mut varies = false;
+        let root = || {
+            let mut root = yaml::parse(&file.text)?;
+            varies = yaml::choose(&mut root, workspace)?;
+            Ok(root)
+        };
+        let (name, content) = match definition(kind, file, root) {
             Ok(defined) => defined,
             Err(detail) => {
                 problems.push(Problem { path, detail });
@@ -45,6 +51,7 @@ pub(super) fn parse(files: &[File], problems: &mut Vec<Problem>) -> Objects {
             path,
             content,
             tests,
+            varies,
         };
         if let Some(first) = objects.insert(object.key(), object) {
             let what = label(kind.word(), &first.name);
@@ -55,12 +62,15 @@ pub(super) fn parse(files: &[File], problems: &mut Vec<Problem>) -> Objects {
     objects
 }
 
-fn definition(kind: Kind, file: &File) -> Parsed<(String, Content)> {
+fn definition(
+    kind: Kind,
+    file: &File,
+    root: impl FnOnce() -> Parsed<Node>,
+) -> Parsed<(String, Content)> {
     if file.text.trim().is_empty() {
         return Err(error_at(0, 0, "the file is empty"));
     }
     let text = || Content::Text(file.text.clone());
-    let root = || yaml::parse(&file.text);
     let single = |content| (String::new(), content);
     Ok(match kind {
         Kind::Template => (split_name(&file.path).0.to_owned(), text()),

@@ -68,6 +68,11 @@ impl Kind {
         }
     }
 
+    /// Whether `--prune` deletes objects of this kind. Pictures stay, because emails that have been sent still show them.
+    pub fn is_prunable(self) -> bool {
+        self.folder().is_some() && self != Kind::Picture
+    }
+
     /// The folder that has a file for each object; `None` if the kind has a single file.
     pub fn folder(self) -> Option<&'static str> {
         match self {
@@ -149,6 +154,8 @@ pub(super) struct Object {
     pub content: Content,
     /// A journey's test files. The first is stored with the version.
     pub tests: Vec<File>,
+    /// The file also has values for other workspaces.
+    pub varies: bool,
 }
 
 /// Identifies an object, and sorts objects by kind.

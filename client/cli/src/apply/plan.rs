@@ -1,10 +1,12 @@
 //! Compares a directory with a workspace, and has the server rehearse the changes.
 
+use super::drift::Drift;
+use super::fingerprints::Fingerprints;
 use super::local::Objects;
-use super::object::{Content, Kind, Object, Problem, label};
+use super::object::{Content, Key, Kind, Object, Problem, label};
 use super::remote::{Remote, State};
 use super::secrets;
-use super::step::{Reply, Step, Steps};
+use super::step::{self, Reply, Step, Steps};
 use sojourn_proto::v1::DefinitionChange;
 use sojourn_sdk::{Client, DEADLINE_MAX, Error};
 use std::cmp::Reverse;
@@ -23,6 +25,7 @@ pub(super) enum Action {
 pub(super) struct Change {
     /// `None` for a check, which is only rehearsed.
     pub action: Option<Action>,
+    pub key: Key,
     pub kind: &'static str,
     pub name: String,
     /// The object's file; empty for a deletion.
@@ -40,6 +43,7 @@ impl Change {
     fn new(action: Option<Action>, object: &Object, step: Step) -> Change {
         Change {
             action,
+            key: object.key(),
             kind: object.kind.word(),
             name: object.name.clone(),
             path: object.path.clone(),
@@ -88,6 +92,11 @@ pub(super) struct Plan {
     pub problems: Vec<Problem>,
     /// The kinds and names of the objects that only `--prune` would delete.
     pub unlisted: Vec<(&'static str, String)>,
+    /// The definitions that the server completes or normalises, as it would store them.
+    pub stored: BTreeMap<Key, Content>,
+    pub drift: Vec<Drift>,
+    /// The fingerprints to record after the changes.
+    pub unrecorded: Fingerprints,
 }
 
 /// A definition as the diff shows it.
@@ -249,10 +258,8 @@ impl Planner<'_> {
 
     fn delete_others(&mut self, local: &Objects) {
         let all = self.remote.objects.iter();
-        let others = all.filter(|(key, _)| key.0.folder().is_some() && !local.contains_key(*key));
+        let others = all.filter(|(key, _)| key.0.is_prunable() && !local.contains_key(*key));
         let mut others = Vec::from_iter(others.map(|(_, (object, _))| object));
-        // Emails that have been sent still show their pictures.
-        others.retain(|object| object.kind != Kind::Picture);
         // An object goes before those that it uses, and a language variant before its default.
         others.sort_by_key(|one| (Reverse(one.kind), one.is_layout(), !one.name.contains('.')));
         for object in others {
@@ -285,7 +292,17 @@ impl Planner<'_> {
 impl Plan {
     /// Has the server try every request. Afterwards, the plan has its problems, and only the changes that have an effect.
     pub async fn rehearse(&mut self, client: &Client, remote: &Remote) -> Result<(), Error> {
-        let steps = Vec::from_iter(self.changes.iter().map(|change| change.step.to_proto()));
+        let mut steps = Vec::from_iter(self.changes.iter().map(|change| change.step.to_proto()));
+        let affects_emails = |change: &Change| {
+            change.action.is_some() && matches!(change.key.0, Kind::Template | Kind::Journey)
+        };
+        let templates = step::check_templates(client.workspace());
+        steps.extend(
+            self.changes
+                .iter()
+                .any(affects_emails)
+                .then(|| templates.to_proto()),
+        );
         let patient = client.with_deadline(DEADLINE_MAX);
         let mut results = patient
             .rehearse(client.workspace(), steps)
@@ -307,6 +324,7 @@ impl Plan {
                     if let Some(saved) = &mut reply.saved {
                         secrets::make_relative(saved, remote.home.as_deref());
                         change.after = saved.render();
+                        self.stored.insert(change.key.clone(), saved.clone());
                         // The file only spells the same thing differently, as with the order of alert rules.
                         if change.action == Some(Action::Update) && change.after == change.before {
                             continue;
@@ -324,6 +342,19 @@ impl Plan {
             self.problems.extend(problems);
             if change.action.is_some() {
                 self.changes.push(change);
+            }
+        }
+        // Releases up to 0.3.0 refuse this step, which leaves its response empty.
+        for detail in (templates.read)(results.next().unwrap_or_default().response)?.problems {
+            if self
+                .problems
+                .iter()
+                .all(|told| told.detail.message != detail.message)
+            {
+                self.problems.push(Problem {
+                    path: String::new(),
+                    detail,
+                });
             }
         }
         Ok(())

@@ -21,6 +21,9 @@ pub struct PullArgs {
     /// Overwrite the files that differ from the workspace
     #[arg(long)]
     force: bool,
+    /// Name to look up under `per_workspace` in the files [default: the workspace's name]
+    #[arg(long, value_name = "NAME")]
+    values_for: Option<String>,
 }
 
 pub(crate) async fn run(
@@ -32,7 +35,11 @@ pub(crate) async fn run(
     let mut local = Objects::new();
     if root.exists() {
         let files = directory::read(root, &mut problems)?;
-        local = local::parse(&files, &mut problems);
+        local = local::parse(
+            &files,
+            args.values_for.as_ref().unwrap_or(&global.workspace),
+            &mut problems,
+        );
     }
     let client = global.client().await?;
     let remote = remote::read(&client, &Kind::ALL.into()).await;
@@ -45,6 +52,11 @@ pub(crate) async fn run(
         let warnings = omission(object, state).into_iter().chain(exposures(object));
         problems.extend(warnings.map(|why| Problem::warning(path, why)));
         for (file, replaces) in changed_files(object, existing.as_ref()) {
+            if args.force && existing.as_ref().is_some_and(|own| own.varies) {
+                let why = "not overwritten, because it also has other workspaces' values; edit it to match the diff of `sojourn apply --dry-run`";
+                problems.push(Problem::warning(path, why));
+                continue;
+            }
             let refusal = match (replaces, root.join(&file.path).exists()) {
                 (true, _) if args.force => None,
                 (true, _) => Some("it differs from the workspace; add --force to overwrite it"),

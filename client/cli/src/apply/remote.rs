@@ -70,6 +70,7 @@ impl Remote {
             path,
             content,
             tests: Vec::new(),
+            varies: false,
         };
         let entry = self.objects.entry(object.key());
         entry.or_insert((object, State::default()))

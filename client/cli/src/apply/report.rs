@@ -3,7 +3,7 @@
 use super::object::{Problem, label};
 use super::plan::{Action, Change, Plan};
 use super::{diff, secrets};
-use crate::problems::tell_wire;
+use crate::problems::tell_all;
 use crate::show::count_of;
 use crate::{Output, json};
 use serde_json::{Value, json};
@@ -45,7 +45,7 @@ fn verb(change: &Change) -> &'static str {
 }
 
 /// Other people wrote what is on the server, so it must not control the terminal.
-fn plain(text: &str) -> String {
+pub(super) fn plain(text: &str) -> String {
     text.replace(|c: char| c.is_control() && c != '\t', " ")
 }
 
@@ -65,10 +65,12 @@ fn file(root: &Path, path: &str) -> String {
 }
 
 pub(super) fn problems(root: &Path, problems: &[Problem], output: &mut Output) {
-    for problem in problems {
-        let detail = std::slice::from_ref(&problem.detail);
-        tell_wire(&file(root, &problem.path), detail, output);
-    }
+    tell_all(
+        problems
+            .iter()
+            .map(|problem| (file(root, &problem.path), problem.detail.clone())),
+        output,
+    );
 }
 
 pub(super) fn problems_json(root: &Path, problems: &[Problem]) -> Value {
@@ -142,6 +144,6 @@ pub(super) fn to_json(root: &Path, plan: &Plan, statuses: &[Status], dry_run: bo
     let unlisted = unlisted.map(|(kind, name)| json!({ "kind": kind, "name": name }));
     json!({
         "dry_run": dry_run, "changes": changes.collect::<Value>(), "unlisted": unlisted.collect::<Value>(),
-        "problems": problems_json(root, &plan.problems),
+        "problems": problems_json(root, &plan.problems), "drift": plan.drift.iter().map(|drift| drift.to_json()).collect::<Value>(),
     })
 }

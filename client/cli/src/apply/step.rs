@@ -267,7 +267,12 @@ impl Steps<'_> {
                         expected_revision
                     }
                 ),
-                |put| Reply::unless_conflict(put.saved, put.warnings),
+                |mut put| {
+                    // Its journeys may be about to change too, so `check_templates` compares them afterwards.
+                    let early = put.template.unwrap_or_default().journey_warnings;
+                    put.warnings.retain(|warning| !early.contains(warning));
+                    Reply::unless_conflict(put.saved, put.warnings)
+                },
             ),
             Kind::Audience => step(
                 rpc::audiences::Put,
@@ -411,6 +416,24 @@ impl Steps<'_> {
         };
         step(rpc::journeys::Try, request, test_failures)
     }
+}
+
+/// Checks every template against the journey versions in use.
+pub(super) fn check_templates(workspace: &str) -> Step {
+    let request = v1::ListTemplatesRequest {
+        workspace: workspace.to_owned(),
+        usage: true,
+        ..Default::default()
+    };
+    step(rpc::templates::List, request, |listed| {
+        Reply::warnings(
+            listed
+                .templates
+                .into_iter()
+                .flat_map(|one| one.journey_warnings)
+                .collect(),
+        )
+    })
 }
 
 /// Publishing only warns of a missing template, because it can be saved later. A directory must be complete.

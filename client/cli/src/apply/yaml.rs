@@ -25,6 +25,36 @@ pub(super) fn parse(text: &str) -> Parsed<Node> {
     document::read(text).map_err(|error| error_at(error.line, error.column, error.message))
 }
 
+/// Replaces each `{ per_workspace: { NAME: VALUE, … } }` with one workspace's value. Returns whether there were any.
+pub(super) fn choose(node: &mut Node, workspace: &str) -> Parsed<bool> {
+    const KEY: &str = "per_workspace";
+    let mut varies = false;
+    while let Kind::Map(entries) = &node.kind
+        && let [(key, values)] = entries.as_slice()
+        && key.name == KEY
+        && matches!(values.kind, Kind::Map(_))
+    {
+        let values = unique_entries(values.clone())?;
+        let named = |name: &str| values.iter().find(|(key, _)| key.name == name);
+        let Some((_, value)) = named(workspace).or_else(|| named("*")) else {
+            let why = format!(
+                "`{KEY}` has no value for `{workspace}`; add one, or add \"*\" for all other workspaces"
+            );
+            return Err(error_at(key.line, key.column, why));
+        };
+        (*node, varies) = (value.clone(), true);
+    }
+    let children: Vec<&mut Node> = match &mut node.kind {
+        Kind::List(items) => items.iter_mut().collect(),
+        Kind::Map(entries) => entries.iter_mut().map(|(_, value)| value).collect(),
+        _ => Vec::new(),
+    };
+    for child in children {
+        varies |= choose(child, workspace)?;
+    }
+    Ok(varies)
+}
+
 pub(super) fn text(node: Node) -> Parsed<String> {
     match (&node.kind, &node.plain) {
         (Kind::Text(text), _) => Ok(text.clone()),

@@ -15,6 +15,15 @@ impl CatalogState {
         index: u64,
         change: stored::CatalogChange,
     ) -> Option<String> {
+        let edits = self.edits(&change);
+        let conflict = self.apply(index, change);
+        if conflict.is_none() {
+            self.note_edits(edits);
+        }
+        conflict
+    }
+
+    fn apply(&mut self, index: u64, change: stored::CatalogChange) -> Option<String> {
         let (at, actor) = (change.at, change.actor);
         self.entry_caps.expire(Time(at));
         match change.change {
@@ -149,6 +158,10 @@ impl CatalogState {
                 let save = self.templates.with_history(text);
                 return self.templates.change(index, at, actor, save).err();
             }
+            Some(Change::Applied(change)) => {
+                self.record_applied(change);
+                return None;
+            }
             Some(Change::Picture(picture)) => {
                 return self.pictures.change(index, at, actor, picture.into()).err();
             }
@@ -240,6 +253,7 @@ impl CatalogState {
                         self.event_streams.remove_workspace(&workspace.name);
                         self.secrets.remove_workspace(&workspace.name);
                         self.pictures.remove_workspace(&workspace.name);
+                        self.applied.remove_workspace(&workspace.name);
                     }
                 }
                 self.workspaces.change(change);

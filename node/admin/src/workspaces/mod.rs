@@ -1,5 +1,6 @@
 //! The Workspaces service, which manages workspace records and their quotas.
 
+mod applied;
 mod register;
 mod rehearse;
 mod restrictions;

@@ -15,6 +15,8 @@ pub(crate) fn register(registry: &mut Registry<'_>, privacy: &PrivacyService) {
         Update => WorkspacesService::update, CatalogOwner, WorkspaceWrite, needs Workspaces, check WorkspacesService::check_update, limit SMALL_MESSAGE_BYTES;
         SetQuotas => WorkspacesService::set_quotas, CatalogOwner, ClusterAccess, needs Workspaces, limit SMALL_MESSAGE_BYTES;
         Delete => WorkspacesService::delete, CatalogOwner, WorkspaceDelete, needs Workspaces, limit SMALL_MESSAGE_BYTES;
+        ListApplied => WorkspacesService::list_applied, CatalogOwner, JourneysRead, needs Drift, limit SMALL_MESSAGE_BYTES;
+        RecordApplied => WorkspacesService::record_applied, CatalogOwner, JourneysRead, needs Drift;
         Restore => WorkspacesService::restore, CatalogOwner, WorkspaceDelete, needs Workspaces, limit SMALL_MESSAGE_BYTES;
     });
     rpcs!(registry, WorkspacesService::from(registry.api.clone()) => restrictions {

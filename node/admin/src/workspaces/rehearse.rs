@@ -41,6 +41,7 @@ pub(super) const METHODS: &[&str] = &[
     rpc::pictures::Put::PATH,
     rpc::signals::PutTitles::PATH,
     rpc::templates::Delete::PATH,
+    rpc::templates::List::PATH,
     rpc::templates::Put::PATH,
     rpc::templates::PutContactPolicy::PATH,
     rpc::views::Delete::PATH,

@@ -1,0 +1,243 @@
+//! `apply` in a team: changes made elsewhere, values that differ per workspace, and templates that several versions share.
+
+use super::apply::{edit, pull, write_directory};
+use crate::support::guarded::Guarded;
+use crate::support::mock_api::{Bench, Files};
+use crate::support::{customer, says, send, signal};
+use anyhow::{Result, ensure};
+use std::collections::BTreeSet;
+
+/// A change that Mia makes to each kind of object, and the drift that it causes. `@` is a copy of the directory.
+#[rustfmt::skip]
+const EDITS: &[(&str, &str)] = &[
+    ("workspace update default --time-zone UTC", "changed workspace time_zone"),
+    ("identity put email visitor phone --shared visitor", "changed identity "),
+    ("endpoint put warehouse --url http://127.0.0.1:9/v2", "changed endpoint warehouse"),
+    ("endpoint put slack --url http://127.0.0.1:9/v2", "changed integration slack"),
+    ("integration delete erp", "deleted integration erp"),
+    ("contact put @/contact.yaml", "changed contact "),
+    ("picture delete logo.gif", "deleted picture logo.gif"),
+    ("template put hello @/templates/hello.de.md", "changed template hello"),
+    ("template delete hello.de", "deleted template hello.de"),
+    ("template put hello.de-CH @/templates/hello.de.md", "saved template hello.de-ch"),
+    ("audience put @/audiences/pro.yaml", "changed audience pro"),
+    ("path publish @/paths/signups.yaml", "changed paths signups"),
+    ("journey rollback welcome --to 1 --reason mistake --yes --wait", "changed journey welcome"),
+    ("hook delete form", "deleted hook form"),
+    ("stream delete outcomes", "deleted stream outcomes"),
+    ("signal title put web.signup Joined", "changed titles web.signup"),
+    ("dashboard delete growth", "deleted dashboard growth"),
+    ("view put mine /paths", "saved view mine"),
+    ("alert recipient delete --email ops@example.org", "changed alerts "),
+];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()> {
+    let bench = Bench::start().await?;
+    let (cli, files) = (bench.server.commands(), &bench.files);
+    let site = write_directory(files)?;
+    files.write("site/uploaded-pictures/logo.gif", "GIF89a one")?;
+    let apply = format!("apply {site} --prune");
+    let (stop, keep) = (
+        format!("{apply} --on-drift stop"),
+        format!("{apply} --on-drift keep"),
+    );
+    bench.run(0, &stop).await?;
+    for (path, from, to) in [
+        ("journeys/welcome.yaml", "after: 1d", "after: 2d"),
+        ("workspace.yaml", "Europe/Berlin", "Europe/Paris"),
+        ("identity.yaml", "none@", "nobody@"),
+        ("alerts.yaml", "90s", "80s"),
+        ("endpoints/crm.yaml", "30s", "20s"),
+        ("integrations/erp.yaml", "one", "two"),
+        ("hooks/form.yaml", "/email", "/mail"),
+        ("streams/outcomes.yaml", "50", "60"),
+    ] {
+        edit(files, path, from, to)?;
+    }
+    std::fs::remove_file(files.path("site/hooks/site.yaml"))?;
+    says(&bench.run(0, &stop).await?, "9 changes applied")?;
+
+    let (copy, mut deployed) = pull(&cli).await?;
+    for path in ["contact.yaml", "audiences/pro.yaml", "paths/signups.yaml"] {
+        copy.write(path, &format!("# Edited\n{}", deployed[path]))?;
+    }
+    for (command, _) in EDITS {
+        let command = command.replace("@/", &format!("{}/", copy.path("")));
+        bench.run(0, &format!("{command} --actor mia")).await?;
+    }
+    let mut edited = pull(&cli).await?.1;
+    files.write(
+        "site/titles.yaml",
+        "web.signup: Signed up\nweb.visit: Visited\n",
+    )?;
+    says(
+        &bench.run(1, &stop).await?,
+        "journey welcome was changed outside `apply`, by mia",
+    )?;
+    ensure!(pull(&cli).await?.1 == edited);
+
+    // Keeping a change does not make it safe to overwrite next time.
+    says(&bench.run(0, &keep).await?, "1 change applied")?;
+    let again = cli
+        .json(&["apply", &site, "--prune", "--on-drift", "keep"])
+        .await?;
+    let drift = again["drift"].as_array().into_iter().flatten();
+    let keys = ["editor", "change", "kind", "name"];
+    let found = BTreeSet::from_iter(drift.map(|one| {
+        keys.map(|key| one[key].as_str().unwrap_or_default())
+            .join(" ")
+    }));
+    let expected = BTreeSet::from_iter(EDITS.iter().map(|(_, drift)| format!("mia {drift}")));
+    ensure!(found == expected, "{found:#?}");
+    for texts in [&mut edited, &mut deployed] {
+        texts
+            .entry("titles.yaml".to_owned())
+            .or_default()
+            .push_str("web.visit: Visited\n");
+    }
+    ensure!(pull(&cli).await?.1 == edited);
+
+    says(
+        &bench.run(0, &apply).await?,
+        "warning: hook form was deleted outside `apply`, by mia",
+    )?;
+    ensure!(pull(&cli).await?.1 == deployed);
+    says(&bench.run(0, &stop).await?, "no changes")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn records_need_the_permission_to_change_their_definitions() -> Result<()> {
+    let files = Files::new()?;
+    let guarded = Guarded::start_with(2, files.setup()).await?;
+    files.write("site/templates/a.md", "Subject: One\n\nHello\n")?;
+    let (site, edit) = (
+        files.path("site"),
+        files.write("mine/templates/a.md", "Subject: Two\n\nHello\n")?,
+    );
+    let writer = guarded
+        .token_with("default", &["journeys.read", "journeys.publish"])
+        .await?;
+    let reader = guarded.token_with("default", &["journeys.read"]).await?;
+    let (stop, adopt) = (
+        ["apply", &site, "--on-drift", "stop"],
+        ["apply", &files.path("mine")],
+    );
+    guarded.ends(&writer, 0, &stop).await?;
+    guarded
+        .ends(&writer, 0, &["template", "put", "a", &edit])
+        .await?;
+    says(&guarded.ends(&reader, 0, &adopt).await?, "no changes")?;
+    says(
+        &guarded.ends(&writer, 1, &stop).await?,
+        "template a was changed",
+    )?;
+    // Once the edit has been applied from a directory, later changes are ordinary.
+    says(&guarded.ends(&writer, 0, &adopt).await?, "no changes")?;
+    says(
+        &guarded.ends(&writer, 0, &stop).await?,
+        "updated template a",
+    )
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_directory_serves_several_workspaces() -> Result<()> {
+    let bench = Bench::start().await?;
+    let text = "endpoint: crm\nurl:\n  per_workspace:\n    staging: http://127.0.0.1:9/test\n    default: http://127.0.0.1:9/live\n\
+                attempts: { per_workspace: { staging: 1, '*': 5 } }\n";
+    let file = bench.files.write("site/endpoints/crm.yaml", text)?;
+    let site = bench.files.path("site");
+    says(
+        &bench
+            .run(1, &format!("apply {site} --workspace other"))
+            .await?,
+        "crm.yaml:3:3: error: `per_workspace` has no value for `other`",
+    )?;
+    for (workspace, flag, url) in [
+        ("default", "", "/live"),
+        ("staging", "", "/test"),
+        ("other", "--values-for staging", "/test"),
+    ] {
+        bench
+            .run(0, &format!("apply {site} --workspace {workspace} {flag}"))
+            .await?;
+        says(
+            &bench
+                .run(0, &format!("endpoint show crm --workspace {workspace}"))
+                .await?,
+            url,
+        )?;
+    }
+    ensure!(bench.client.endpoints().await?[0].attempts == 5);
+    bench.run(0, &format!("pull {site}")).await?;
+    bench
+        .run(0, "endpoint put crm --url http://127.0.0.1:9/new")
+        .await?;
+    says(
+        &bench.run(0, &format!("pull {site} --force")).await?,
+        "not overwritten",
+    )?;
+    ensure!(std::fs::read_to_string(file)? == text);
+    Ok(())
+}
+
+const TRIAL: &str = "journey: trial
+entry: [{ on: app.signup }]
+variables: { NAME: { from: signal.id } }
+stages:
+  - { stage: trying, transitions: [{ to: over, after: 1d }] }
+  - { stage: over, end: over, enter: [{ email: { to: a@example.org, template: bye, with: { days: 3 } } }] }
+";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn templates_are_checked_against_every_version_in_use() -> Result<()> {
+    let bench = Bench::start().await?;
+    let (files, site) = (&bench.files, bench.files.path("site"));
+    files.write("site/templates/brand.md", "{{ content }}")?;
+    let deploy = async |variable: &str, value: &str| {
+        files.write("site/journeys/trial.yaml", &TRIAL.replace("NAME", variable))?;
+        let text = "Layout: brand\nSubject: {{ VALUE }}\n\n{{ vars.days }} days\n";
+        files.write("site/templates/bye.md", &text.replace("VALUE", value))?;
+        bench.run(0, &format!("apply {site}")).await
+    };
+    let is_quiet = |printed: String| !printed.contains("does not provide");
+    ensure!(is_quiet(deploy("kind", "vars.kind").await?));
+    ensure!(
+        is_quiet(deploy("plan", "vars.plan").await?),
+        "nobody is on version 1"
+    );
+    send(&bench.client, signal("app.signup", &customer("ann"), "1")).await?;
+    let old = "`vars.tier`, which version 2 of journey `trial` does not provide";
+    let printed = deploy("tier", "vars.tier").await?;
+    ensure!(printed.matches(old).count() == 1, "{printed}");
+    let publish = format!("journey publish {site}/journeys/trial.yaml");
+    says(&bench.run(0, &publish).await?, old)?;
+    ensure!(is_quiet(
+        deploy("tier", "vars.tier | default: vars.plan").await?
+    ));
+    says(&deploy("tier", "vars.tier").await?, old)?;
+
+    for (name, text, value) in [
+        ("brand", "{{ content }} {{ vars.nope }}", "vars.nope"),
+        (
+            "bye.de",
+            "Subject: {{ action.score.result }}\n\nHallo",
+            "action.score",
+        ),
+        (
+            "bye.de",
+            "Subject: Hallo\n\n{{ Shop.Order.total }}",
+            "Shop.Order.total",
+        ),
+    ] {
+        let put = format!("template put {name} {}", files.write("new.md", text)?);
+        says(
+            &bench.run(0, &put).await?,
+            &format!("`{name}` reads `{value}`, which version 3"),
+        )?;
+    }
+    says(
+        &bench.run(0, &publish).await?,
+        "stages[1].enter[0].email.template: layout `brand` reads `vars.nope`, which this journey",
+    )
+}

@@ -1,0 +1,218 @@
+//! Finds the changes made elsewhere that applying a directory would undo.
+//!
+//! A part has drifted if the workspace matches neither the directory nor what `apply` last recorded.
+
+use super::fingerprints::{self, Fingerprints, TESTS, locate};
+use super::local::Objects;
+use super::object::{Key, Kind, Problem, label};
+use super::plan::Plan;
+use super::remote::Remote;
+use crate::exit::CliError;
+use crate::{json, prompt, show};
+use serde_json::{Value, json};
+use sojourn_proto::v1::AppliedDefinition;
+use sojourn_sdk::{Client, Code, Error};
+use std::collections::BTreeMap;
+
+type Records = BTreeMap<String, AppliedDefinition>;
+
+/// What to do about drift.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(super) enum OnDrift {
+    /// Change nothing, and exit with code 1
+    Stop,
+    /// Leave those objects as they are, and apply the rest
+    Keep,
+    /// Make the workspace match the directory anyway
+    Overwrite,
+}
+
+impl OnDrift {
+    pub async fn ask() -> Result<OnDrift, CliError> {
+        let answer = prompt::line("[k]eep these changes, [o]verwrite them or [S]top").await;
+        Ok(
+            match answer.unwrap_or_default().trim().to_lowercase().as_str() {
+                "k" | "keep" => OnDrift::Keep,
+                "o" | "overwrite" => OnDrift::Overwrite,
+                _ => return Err(CliError::no("stopped; nothing was changed")),
+            },
+        )
+    }
+}
+
+/// A change that was made outside `apply`.
+#[derive(Debug, PartialEq)]
+pub(super) struct Drift {
+    key: Key,
+    /// The name of the object, or of its key or entry.
+    name: String,
+    /// Empty if the object has no file.
+    path: String,
+    change: &'static str,
+    /// Who made the change and when, if that is known.
+    edit: Option<(String, i64)>,
+}
+
+impl Drift {
+    pub fn describe(&self) -> String {
+        let kind = match self.key.0 {
+            Kind::Titles => "the title of",
+            Kind::Views => "view",
+            Kind::Workspace => "the workspace's",
+            Kind::Contact => "the contact policy",
+            Kind::Alerts => "the alert configuration",
+            Kind::Identity => "the identity configuration",
+            Kind::Paths => "path definition",
+            kind => kind.word(),
+        };
+        let what = label(kind, &self.name);
+        super::report::plain(&match &self.edit {
+            Some((editor, at)) => format!(
+                "{what} was {} outside `apply`, by {editor} at {}",
+                self.change,
+                show::time(Some(*at))
+            ),
+            None => {
+                format!("{what} differs from the directory, and there is no record of who saved it")
+            }
+        })
+    }
+
+    pub fn problem(&self, choice: Option<OnDrift>) -> Problem {
+        let mut problem = Problem::error(&self.path, self.describe());
+        problem.detail.warning = choice != Some(OnDrift::Stop);
+        problem.detail.help = String::from(match choice {
+            Some(OnDrift::Stop) => {
+                "update the directory to match (see `sojourn pull`), or choose `--on-drift keep` or `--on-drift overwrite`"
+            }
+            Some(OnDrift::Keep) => "it is kept as it is; update the directory to match",
+            Some(OnDrift::Overwrite) => "applying overwrites that change",
+            None => {
+                "applying overwrites that change; `--on-drift stop` or `--on-drift keep` prevents this"
+            }
+        });
+        problem
+    }
+
+    pub fn to_json(&self) -> Value {
+        let (editor, at) = self.edit.clone().unzip();
+        let kind = match self.key.0 {
+            Kind::Views => "view",
+            kind => kind.word(),
+        };
+        json!({ "kind": kind, "name": self.name, "change": self.change, "editor": editor, "edited_at": json::time(at) })
+    }
+}
+
+/// Reads the server's records; `None` if its release or feature level keeps none.
+pub(super) async fn records(client: &Client) -> Result<Option<Records>, Error> {
+    match client.applied().await {
+        Err(error)
+            if matches!(error.code(), Code::Unsupported) || error.cause() == "earlier_version" =>
+        {
+            Ok(None)
+        }
+        listed => Ok(Some(listed?.definitions)),
+    }
+}
+
+/// Returns the drift, and the records that need updating once the rehearsed plan has been applied.
+pub(super) fn find(
+    local: &Objects,
+    remote: &Remote,
+    plan: &Plan,
+    records: &Records,
+    prune: bool,
+) -> (Vec<Drift>, Fingerprints) {
+    let live: Fingerprints = remote
+        .objects
+        .values()
+        .flat_map(|(object, _)| fingerprints::of(object))
+        .collect();
+    let is_pruned = |id: &&String| {
+        prune
+            && locate(id).is_some_and(|(key, _)| match key.0 {
+                Kind::Titles | Kind::Views => local.contains_key(&key),
+                kind => kind.is_prunable() && !local.contains_key(&key),
+            })
+    };
+    let pruned = live.keys().chain(records.keys()).filter(is_pruned);
+    let mut wanted: Fingerprints = pruned.map(|id| (id.clone(), String::new())).collect();
+    for (key, object) in local {
+        let mut object = object.completed(remote.objects.get(key).map(|found| &found.0));
+        if let Some(stored) = plan.stored.get(key) {
+            object.content = stored.clone();
+        }
+        wanted.extend(fingerprints::of(&object));
+    }
+    let recorded = |id: &str| {
+        records
+            .get(id)
+            .map_or("", |record| record.fingerprint.as_str())
+    };
+    let mut found = BTreeMap::new();
+    for (id, new) in &wanted {
+        let now = live.get(id).map_or("", String::as_str);
+        // Adding tests to a version that has none undoes nothing.
+        let is_safe =
+            now == new.as_str() || now == recorded(id) || (now.is_empty() && id.starts_with(TESTS));
+        let Some((key, name)) = locate(id).filter(|_| !is_safe) else {
+            continue;
+        };
+        let is_setting = matches!(key.0, Kind::Workspace | Kind::Alerts | Kind::Identity);
+        found.entry((key.0, name)).or_insert_with(|| Drift {
+            name: name.to_owned(),
+            path: local
+                .get(&key)
+                .map(|own| own.path.clone())
+                .unwrap_or_default(),
+            change: match (now, recorded(id)) {
+                ("", _) if !is_setting => "deleted",
+                (_, "") => "saved",
+                _ => "changed",
+            },
+            edit: last_edit(records, key.0, name),
+            key,
+        });
+    }
+    let found = found.into_values().collect();
+    wanted.retain(|id, new| new.as_str() != recorded(id));
+    (found, wanted)
+}
+
+fn last_edit(records: &Records, kind: Kind, name: &str) -> Option<(String, i64)> {
+    let kinds = match kind {
+        Kind::Integration => vec![kind, Kind::Endpoint, Kind::Hook],
+        _ => vec![kind],
+    };
+    let edits = kinds
+        .into_iter()
+        .filter_map(|kind| records.get(&format!("{}/{name}", kind.word())));
+    let last = edits.max_by_key(|record| record.edited_at)?;
+    (!last.editor.is_empty()).then(|| (last.editor.clone(), last.edited_at))
+}
+
+/// Returns the directory as if its drifted parts had been pulled. They are not recorded, so the next run finds them again.
+pub(super) fn keep(
+    drift: &[Drift],
+    local: &Objects,
+    remote: &Remote,
+    unrecorded: &mut Fingerprints,
+) -> Objects {
+    let mut kept = local.clone();
+    for Drift { key, name, .. } in drift {
+        unrecorded.retain(|id, _| {
+            locate(id).is_none_or(|part| part.0 != *key || part.1 != name.as_str())
+        });
+        if let Some((live, _)) = remote.objects.get(key) {
+            fingerprints::copy(
+                name,
+                live,
+                kept.entry(key.clone()).or_insert_with(|| live.clone()),
+            );
+        } else {
+            kept.remove(key);
+        }
+    }
+    kept
+}

@@ -1,0 +1,91 @@
+//! Splits objects into the parts that can drift separately, and fingerprints them. Most objects are one part.
+
+use super::object::{Content, Key, Kind, Object};
+use sha2::{Digest as _, Sha256};
+use sojourn_proto::v1::WorkspaceSettings;
+use std::collections::BTreeMap;
+
+/// Takes the place of the kind in the ID of a journey's tests.
+pub(super) const TESTS: &str = "tests";
+
+/// Fingerprints by `KIND/NAME`. That of a missing or default value is empty.
+pub(super) type Fingerprints = BTreeMap<String, String>;
+
+type CopySetting = fn(&mut WorkspaceSettings, WorkspaceSettings);
+
+/// The keys of `workspace.yaml`, and how to copy each.
+const SETTINGS: [(&str, CopySetting); 5] = [
+    ("time_zone", |to, from| to.time_zone = from.time_zone),
+    ("locale", |to, from| to.locale = from.locale),
+    ("company", |to, from| to.company = from.company),
+    ("allowed_origins", |to, from| {
+        to.allowed_origins = from.allowed_origins
+    }),
+    ("record_everything", |to, from| {
+        to.record_everything = from.record_everything
+    }),
+];
+
+pub(super) fn of(object: &Object) -> Fingerprints {
+    let (kind, name) = object.key();
+    let part = |kind: &str, name: &str, text: &str, default: &str| {
+        let hash = (text != default).then(|| hex::encode(Sha256::digest(text.as_bytes())));
+        (format!("{kind}/{name}"), hash.unwrap_or_default())
+    };
+    match &object.content {
+        Content::Map(map) => map
+            .iter()
+            .map(|(name, text)| part(kind.word(), name, text, ""))
+            .collect(),
+        Content::Workspace(settings) => {
+            let mut defaults = super::settings::workspace_settings(Default::default());
+            defaults.time_zone = Some("UTC".to_owned());
+            let parts = SETTINGS.map(|(key, copy)| {
+                let only = |from: &WorkspaceSettings| {
+                    let mut only = WorkspaceSettings::default();
+                    copy(&mut only, from.clone());
+                    Content::Workspace(only.into()).render()
+                };
+                part(kind.word(), key, &only(settings), &only(&defaults))
+            });
+            parts.into()
+        }
+        content => {
+            let tests = object
+                .stored_tests()
+                .map(|tests| part(TESTS, &name, tests, ""));
+            tests
+                .into_iter()
+                .chain([part(kind.word(), &name, &content.render(), "{}\n")])
+                .collect()
+        }
+    }
+}
+
+/// The object that a part belongs to, and the part's name. `None` for a kind from a later release.
+pub(super) fn locate(id: &str) -> Option<(Key, &str)> {
+    let (word, name) = id.split_once('/')?;
+    let kind = match word {
+        TESTS => Kind::Journey,
+        _ => Kind::ALL.into_iter().find(|kind| kind.word() == word)?,
+    };
+    Some(((kind, kind.folder().map_or("", |_| name).to_owned()), name))
+}
+
+/// Replaces one part of an object with the workspace's.
+pub(super) fn copy(name: &str, live: &Object, own: &mut Object) {
+    match (&mut own.content, &live.content) {
+        (Content::Map(own), Content::Map(live)) => {
+            own.remove(name);
+            own.extend(live.get(name).map(|text| (name.to_owned(), text.clone())));
+        }
+        (Content::Workspace(own), Content::Workspace(live)) => {
+            if let Some((_, copy)) = SETTINGS.iter().find(|(key, _)| *key == name) {
+                copy(own, WorkspaceSettings::clone(live));
+            }
+        }
+        (own, live) => *own = live.clone(),
+    }
+    // The directory's tests were written for its own definition.
+    own.tests.clear();
+}
