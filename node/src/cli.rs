@@ -3,6 +3,7 @@
 
 pub mod backup;
 pub mod demo;
+pub mod help;
 pub mod reference;
 mod rejoin;
 pub mod repair;
@@ -134,7 +135,7 @@ pub struct RepairArgs {
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Perform the repair: truncate the log at the first damaged record and move damaged checkpoints aside
-    #[arg(long)]
+    #[arg(long, visible_alias = "yes")]
     apply: bool,
 }
 

@@ -2,16 +2,18 @@
 
 mod memory;
 
-use clap::{CommandFactory, Parser};
+use clap::{CommandFactory, FromArgMatches};
 use sojourn_cli::Output;
 use sojourn_node::cli::{
-    AnyCommand, CommandLine, ServerCommand, backup, demo, reference, repair, run,
+    AnyCommand, CommandLine, ServerCommand, backup, demo, help, reference, repair, run,
 };
 use std::io::IsTerminal;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    let sojourn = CommandLine::parse();
+    let mut matches = help::extend(CommandLine::command()).get_matches();
+    let sojourn = CommandLine::from_arg_matches_mut(&mut matches)
+        .unwrap_or_else(|error| error.format(&mut CommandLine::command()).exit());
     // openraft logs every failed append, and the node already reports what an operator needs to know. ractor enters two spans
     // for each message, which would cost more than handling the message.
     let default = match &sojourn.command {

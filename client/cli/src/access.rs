@@ -15,6 +15,7 @@ use sojourn_sdk::wire::{AccessReport, CallerKind};
 #[derive(Debug, clap::Subcommand)]
 pub enum AccessCommand {
     /// Show whether the cluster requires credentials, and who calls it without any
+    #[command(visible_alias = "show")]
     Status,
     /// Require credentials for every request from now on; this cannot be undone
     Enable(EnableArgs),

@@ -24,6 +24,7 @@ pub enum AlertCommand {
     /// Show the rules, the recipients and the signal types that are watched
     Settings,
     /// Change when a kind of alert fires, or turn it off
+    #[command(name = "put", visible_alias = "set")]
     Set(SetArgs),
     /// Delete a rule, so that the more general rule or the default applies
     Reset(RuleArgs),
@@ -102,8 +103,10 @@ pub struct DelayArgs {
 #[derive(Debug, clap::Subcommand)]
 pub enum RecipientCommand {
     /// Notify an email address or an endpoint
+    #[command(name = "put", visible_alias = "add")]
     Add(AddArgs),
     /// Stop notifying an email address or an endpoint
+    #[command(name = "delete", visible_alias = "remove")]
     Remove(RecipientArgs),
 }
 

@@ -35,6 +35,7 @@ pub enum BatchCommand {
 #[derive(Debug, clap::Subcommand)]
 pub enum StartCommand {
     /// Pause executions and queue their signals
+    #[command(visible_alias = "pause")]
     Hold(StartArgs),
     /// Resume held executions
     Resume(StartArgs),

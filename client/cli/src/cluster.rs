@@ -31,6 +31,7 @@ pub enum ClusterCommand {
     /// Release the timers and messages that `begin-restored --hold` is holding
     Release(restored::ReleaseArgs),
     /// Show nodes, problems and any change in progress; exits with code 1 if the cluster is unhealthy
+    #[command(visible_alias = "show")]
     Status,
     /// List the nodes
     Nodes,
@@ -45,6 +46,7 @@ pub enum ClusterCommand {
     /// Move all replicas off a node
     Drain(NodeArgs),
     /// Remove a dead or empty node; its ID can never rejoin
+    #[command(visible_alias = "delete")]
     Remove(RemoveArgs),
     /// Let a draining node accept replicas again
     Activate(NodeArgs),

@@ -29,6 +29,7 @@ pub enum CustomerCommand {
     /// List a customer's messages and what happened to each, newest first
     Messages(crate::messages::MessagesArgs),
     /// Set a customer's attributes
+    #[command(visible_alias = "put")]
     Set(set::SetArgs),
     /// Create or update customers from a contact list
     ///

@@ -29,6 +29,7 @@ pub enum EndpointCommand {
     ///
     /// The request is real unless you add --dry-run or the workspace is a sandbox. Exits with code 1 if the call fails, or 3 if
     /// its outcome is unknown.
+    #[command(visible_alias = "test")]
     Try(trial::TryArgs),
     /// Delete an endpoint
     Delete(DeleteArgs),

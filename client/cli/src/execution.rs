@@ -36,6 +36,7 @@ pub enum ExecutionCommand {
     /// Move one execution to another version of its journey
     Migrate(MigrateArgs),
     /// Pause an execution and queue its signals
+    #[command(visible_alias = "pause")]
     Hold(CommandArgs),
     /// Resume a held execution
     Resume(CommandArgs),

@@ -26,6 +26,7 @@ pub enum HookCommand {
     /// Show a hook's URL and the results of its recent deliveries
     Show(NameArgs),
     /// Show the signals that a payload would produce, without sending them
+    #[command(visible_alias = "test")]
     Try(TryArgs),
     /// Show the events that a hook has dropped, and those that wait for their record's customer
     Events(EventsArgs),

@@ -23,8 +23,10 @@ pub enum IntegrationCommand {
     /// Creates a hook for the application's webhooks and an endpoint for its API, both named NAME. An update keeps whatever
     /// you leave out, including changes made with `hook put` and `endpoint put`, and applies the current version of a built-in
     /// preset to the rest.
+    #[command(name = "put", visible_alias = "add")]
     Add(AddArgs),
     /// Remove an integration, with its hook and endpoint
+    #[command(name = "delete", visible_alias = "remove")]
     Remove(RemoveArgs),
 }
 

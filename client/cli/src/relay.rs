@@ -16,6 +16,7 @@ pub enum RelayCommand {
     /// Show the email settings, and where they come from
     Show,
     /// Change the saved settings; those that you omit stay as they are
+    #[command(name = "put", visible_alias = "set")]
     Set(SetArgs),
     /// Send a test email
     Test {

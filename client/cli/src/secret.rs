@@ -17,10 +17,12 @@ pub enum SecretCommand {
     ///
     /// Asks for the value, or reads it from standard input. Add `< FILE` for a value of several lines, such as a private
     /// key. Everything that uses the secret gets the new value at once.
+    #[command(name = "put", visible_alias = "set")]
     Set(NamedArgs),
     /// List secrets and what uses them, without their values
     List(ScopeArgs),
     /// Remove a secret
+    #[command(name = "delete", visible_alias = "remove")]
     Remove {
         #[command(flatten)]
         secret: NamedArgs,

@@ -18,6 +18,7 @@ const POLL: Duration = Duration::from_millis(200);
 #[derive(Debug, clap::Subcommand)]
 pub enum SendingCommand {
     /// Show whether sending is paused, and how many messages are waiting
+    #[command(visible_alias = "show")]
     Status(ScopeArgs),
     /// Pause all emails, webhooks and worker calls; signals are still accepted
     Pause(PauseArgs),

@@ -26,8 +26,10 @@ pub enum SuppressionCommand {
     /// List suppressed addresses
     List(ListArgs),
     /// Stop all messages to these addresses
+    #[command(name = "put", visible_alias = "add")]
     Add(AddArgs),
     /// Remove an address from the list, so that it can be contacted again
+    #[command(name = "delete", visible_alias = "remove")]
     Remove(RemoveArgs),
     /// Add the addresses in a file, apart from those that it marks as subscribed
     Import(ImportArgs),

@@ -1,5 +1,6 @@
 //! Generates docs/cli.md from the command-line definitions, so that the reference and `--help` always agree.
 
+use super::help;
 use clap::{Arg, Command};
 use std::fmt::Write as _;
 
@@ -11,6 +12,9 @@ const INTRODUCTION: &str = "\
 `sojourn` is a single program that contains both the server and its command-line client. Results go to stdout and
 diagnostics to stderr. Every command accepts the [global options](#global-options) and ends with one of the
 [exit codes](#exit-codes). `sojourn COMMAND --help` prints the same descriptions as this page.
+
+The same verbs work throughout: `list`, `show`, `put` (create or change), `delete`, `test`, `pause` and `resume`. Other names, such as
+`set`, `add` and `remove`, are listed with each command. Three or more similar warnings are summarised, except in `--json` and `journey lint`.
 ";
 
 const EXIT_CODES: &str = "\
@@ -32,14 +36,17 @@ const EXIT_CODES: &str = "\
 pub fn markdown(mut root: Command) -> String {
     root.build();
     let mut page = Page {
-        text: format!("{INTRODUCTION}\n| Command | Description |\n| --- | --- |\n"),
+        text: INTRODUCTION.to_owned(),
         shared: Vec::new(),
     };
-    for command in subcommands(&root) {
-        let name = command.get_name();
-        let about = command.get_about().map(ToString::to_string);
-        let about = escape(&about.unwrap_or_default());
-        let _ = writeln!(page.text, "| [`{name}`](#sojourn-{name}) | {about} |");
+    for (heading, commands) in help::groups(&root) {
+        let _ = writeln!(page.text, "\n| {heading} | Description |\n| --- | --- |");
+        for command in commands {
+            let name = command.get_name();
+            let about = command.get_about().map(ToString::to_string);
+            let about = escape(&about.unwrap_or_default());
+            let _ = writeln!(page.text, "| [`{name}`](#sojourn-{name}) | {about} |");
+        }
     }
     for command in subcommands(&root) {
         page.command(root.get_name(), command, "##");
@@ -73,6 +80,13 @@ impl Page {
         let usage = command.clone().render_usage().to_string();
         let usage = usage.trim_start_matches("Usage: ");
         let _ = write!(self.text, "\nUsage: `{usage}`\n");
+        for alias in command.get_visible_aliases() {
+            let _ = writeln!(self.text, "\nAlias: `{parent} {alias}`");
+        }
+        let examples = help::examples(&path).join("\n");
+        if !examples.is_empty() {
+            let _ = writeln!(self.text, "\n```sh\n{examples}\n```");
+        }
 
         // A command group may have global options of its own, which belong with each of its commands.
         let arguments = || {

@@ -1,5 +1,7 @@
-//! The CLI's modules form layers: shared helpers below, commands above, and no import cycles.
+//! The CLI's modules form layers: shared helpers below, commands above, and no import cycles. Its help and verbs are consistent.
 
+use clap::CommandFactory;
+use sojourn_node::cli::{CommandLine, help};
 use std::collections::{BTreeMap, BTreeSet};
 
 type Imports = BTreeMap<String, BTreeSet<String>>;
@@ -103,5 +105,56 @@ fn the_output_helpers_import_no_command() {
             .filter(|name| imports.contains_key(*name));
         let command = modules.find(|name| !helpers.contains(&name.as_str()));
         assert_eq!(command, None, "imported by `{helper}`");
+    }
+}
+
+#[test]
+fn every_command_is_in_one_group_of_the_help() {
+    let root = CommandLine::command();
+    let text = help::extend(root.clone()).render_help().to_string();
+    for command in root
+        .get_subcommands()
+        .filter(|command| !command.is_hide_set())
+    {
+        let name = command.get_name();
+        assert_eq!(
+            text.matches(&format!("\n  {name} ")).count(),
+            1,
+            "list `{name}` in node/src/cli/help.rs"
+        );
+    }
+}
+
+/// The checks of the manual parse the examples, as part of the command reference.
+#[test]
+fn every_example_is_in_the_reference() {
+    let reference = sojourn_node::cli::reference::markdown(CommandLine::command());
+    for example in help::EXAMPLES.lines() {
+        assert!(reference.contains(example), "{example}");
+    }
+}
+
+#[test]
+fn one_verb_works_for_each_operation() {
+    let root = CommandLine::command();
+    let mut open = vec![&root];
+    while let Some(group) = open.pop() {
+        for command in group.get_subcommands() {
+            open.push(command);
+            let verb = match command.get_name() {
+                "set" | "add" | "save" => "put",
+                "remove" | "revoke" => "delete",
+                "status" | "get" => "show",
+                "new" => "create",
+                "try" => "test",
+                "hold" => "pause",
+                _ => continue,
+            };
+            let (group, name) = (group.get_name(), command.get_name());
+            assert!(
+                command.get_all_aliases().any(|alias| alias == verb),
+                "`{group} {name}` must also work as `{verb}`"
+            );
+        }
     }
 }

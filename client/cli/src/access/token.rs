@@ -26,7 +26,7 @@ enum TokenCommand {
         account: Option<String>,
     },
     /// Create a token and print it; it cannot be shown again
-    #[command(visible_alias = "create")]
+    #[command(name = "create", visible_alias = "new")]
     New(NewArgs),
     /// Print a replacement for a token, and let the old one expire after an overlap
     Rotate {
@@ -42,6 +42,7 @@ enum TokenCommand {
         actor: ActorArgs,
     },
     /// Revoke a token immediately and end its streams
+    #[command(visible_alias = "delete")]
     Revoke {
         /// Token ID, which is the token's first 16 characters
         id: String,

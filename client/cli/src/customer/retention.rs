@@ -16,6 +16,7 @@ pub enum RetentionCommand {
     ///
     /// A first or shorter period takes effect only after a dry run, which shows how many customers it would erase. In a
     /// terminal, the command then asks. Elsewhere, pass the dry run's code with --confirm.
+    #[command(name = "put", visible_alias = "set")]
     Set(SetArgs),
     /// Keep customers however long they have been inactive
     Off(OffArgs),
@@ -30,6 +31,7 @@ pub enum HistoryCommand {
     ///
     /// A first or shorter period takes effect only after a dry run, which shows what it would delete and which audiences look
     /// back further. In a terminal, the command then asks. Elsewhere, pass the dry run's code with --confirm.
+    #[command(name = "put", visible_alias = "set")]
     Set(SetArgs),
     /// Keep history however old it is
     Off(OffArgs),

@@ -15,6 +15,7 @@ pub(crate) const CODE_PROMPT: &str = "One-time code or recovery code";
 #[derive(Debug, clap::Subcommand)]
 pub enum CodesCommand {
     /// Show whether your one-time codes are on
+    #[command(visible_alias = "show")]
     Status,
     /// Set up an authenticator app, or move to a new one
     ///

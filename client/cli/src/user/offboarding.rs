@@ -14,6 +14,7 @@ pub enum OffboardingCommand {
     ///
     /// Also ends their scheduled reports, their alert emails and the invitations that they issued. Lists their tasks, and the
     /// tokens that they created.
+    #[command(visible_alias = "delete")]
     Remove {
         #[command(flatten)]
         person: PersonArgs,
