@@ -35,7 +35,7 @@ pub struct CommandLine {
 
 /// All commands of the `sojourn` binary.
 // Only one value exists, so its size does not matter.
-#[allow(clippy::large_enum_variant, missing_docs)]
+#[allow(clippy::large_enum_variant)]
 #[derive(Debug, clap::Subcommand)]
 pub enum AnyCommand {
     #[command(flatten)]
@@ -140,7 +140,6 @@ pub struct RepairArgs {
 }
 
 /// The server commands.
-#[allow(missing_docs)]
 #[derive(Debug, clap::Subcommand)]
 pub enum ServerCommand {
     Dev(DevArgs),

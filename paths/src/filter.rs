@@ -143,7 +143,6 @@ pub struct Flow {
 /// The reports that have links.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[expect(missing_docs, reason = "the variants are named after the reports")]
 pub enum FlowReport {
     Sankey,
     SankeyCollapsed,

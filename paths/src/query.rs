@@ -308,7 +308,6 @@ pub enum By {
 /// A part of the calendar.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-#[expect(missing_docs, reason = "the variants are standard calendar units")]
 pub enum Unit {
     Hour,
     Weekday,

@@ -145,10 +145,6 @@ pub struct CountArgs {
 
 /// The time to sort by: when an execution started, entered its stage, ended, or reaches its next deadline.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
-#[allow(
-    missing_docs,
-    reason = "the words are those of the language, shown as they stand"
-)]
 pub enum OrderArg {
     Started,
     Entered,

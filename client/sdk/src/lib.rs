@@ -1,5 +1,7 @@
 //! The Sojourn SDK. Applications use it through `sojourn-client`, which has an example.
 
+#![warn(missing_docs)]
+
 mod access;
 mod alerts;
 mod audience_definitions;

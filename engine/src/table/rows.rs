@@ -26,7 +26,6 @@ pub const ENDINGS: [(&str, Ending); 4] = [
 
 /// A customer's rows start with `Customer`. An execution's rows start with `Execution`, and come last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "each variant describes its fields")]
 pub enum Row<'a> {
     /// The key of a record.
     Customer { identifier: &'a str, name: &'a str },

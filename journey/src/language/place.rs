@@ -18,7 +18,6 @@ pub struct Place<'a> {
 
 /// A part of a stage or journey. Positions count from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "named after the keys of the language")]
 pub enum Part<'a> {
     /// The stage or journey itself.
     Whole,

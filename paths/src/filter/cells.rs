@@ -66,10 +66,6 @@ pub struct Cell {
 /// The numbers in a pivot cell.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[expect(
-    missing_docs,
-    reason = "the variants are named after the fields of a cell"
-)]
 pub enum Metric {
     #[default]
     Cases,

@@ -3,10 +3,6 @@
 //!
 //! The JSON is public, so renaming a field is a breaking change. An `Option<Option<T>>` is a key that can be either omitted
 //! or null; both are read back as `None`. The console's types are generated from these, with their comments.
-#![expect(
-    missing_docs,
-    reason = "only fields whose names don't explain them have comments"
-)]
 
 mod analytics;
 mod basic;

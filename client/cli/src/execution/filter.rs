@@ -120,10 +120,6 @@ fn stage_move(text: &str) -> Result<v1::StageMove, String> {
 
 /// A status to filter by.
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
-#[allow(
-    missing_docs,
-    reason = "the words are those of the language, shown as they are"
-)]
 pub enum StatusArg {
     Active,
     Held,

@@ -51,7 +51,6 @@ pub enum Input<'a> {
     /// An operator's command. Run 0 stands for the latest run.
     Command(&'a ExecutionKey, &'a Command),
     /// A timer is due.
-    #[expect(missing_docs, reason = "see `decide::Input::Timer`")]
     Timer {
         execution: &'a ExecutionKey,
         visit: u32,
@@ -59,7 +58,6 @@ pub enum Input<'a> {
         round: u32,
     },
     /// An attempt at an action has ended.
-    #[expect(missing_docs, reason = "see `decide::Input::ActionResult`")]
     ActionResult {
         execution: &'a ExecutionKey,
         action: u64,

@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 /// Their names are public: programs and alerts match on them.
 #[derive(Clone, Copy, strum::Display, strum::VariantNames)]
 #[strum(serialize_all = "snake_case")]
-#[allow(missing_docs, reason = "docs/monitor.md describes each kind")]
 pub enum Kind {
     Suspended,
     NoOwner,
