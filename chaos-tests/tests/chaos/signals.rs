@@ -2,6 +2,7 @@
 
 mod cloudevents;
 mod event_times;
+mod generated_clients;
 mod history_import;
 mod history_wake;
 mod hook_documents;
