@@ -34,6 +34,7 @@ fn signal(kind: &str) -> Signal {
         attributes: BTreeMap::new(),
         history: false,
         trace: None,
+        address_time: None,
     }
 }
 

@@ -72,6 +72,7 @@ fn new_signal(id: &str, kind: &str, data: BTreeMap<String, Value>) -> Signal {
         attributes: BTreeMap::new(),
         history: false,
         trace: None,
+        address_time: None,
     }
 }
 

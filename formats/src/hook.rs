@@ -9,8 +9,10 @@ mod each;
 mod evaluate;
 mod form;
 mod opt_out;
+mod person;
 mod pointers;
 pub mod preview;
+pub mod public_form;
 mod reader;
 mod records;
 mod request;
@@ -20,6 +22,7 @@ mod verify;
 pub use definition::{Definition, Reply};
 pub use evaluate::Scope;
 pub use opt_out::{Consent, OptOut, Reason};
+pub use person::Person;
 pub use pointers::{hook_signal, pointer_items};
 pub use records::{About, Link, Record};
 pub use request::{Request, decompress};
@@ -67,6 +70,8 @@ pub struct Event {
     pub links: Vec<Link>,
     /// The records whose customer gets it, or a copy of it.
     pub about: Option<About>,
+    /// The person's ID in the sending application, and how it or their address has changed.
+    pub person: Option<Person>,
 }
 
 impl Event {
@@ -124,11 +129,20 @@ impl Items {
         }
     }
 
-    /// Takes the opt-outs from another document's reading of the same events.
+    /// Takes the opt-outs from another document's reading of the same events, and the merges and addresses that they follow.
     pub fn replace_opt_outs(&mut self, other: Items) {
         self.follows_addresses = other.follows_addresses;
         for (item, other) in self.items.iter_mut().zip(other.items) {
             item.opt_outs = other.opt_outs;
+            match (&mut item.event, other.event) {
+                (Ok(event), Ok(newer)) => event.person = newer.person,
+                (Err(Skip::NoCustomer(_)), Ok(newer))
+                    if newer.person.as_ref().is_some_and(Person::is_merge) =>
+                {
+                    item.event = Ok(newer)
+                }
+                _ => {}
+            }
             if let (None, Some(why)) = (&item.exceeded, other.exceeded) {
                 item.event = Err(Skip::Invalid(why.clone()));
                 item.exceeded = Some(why);

@@ -19,8 +19,12 @@ const SETTINGS: usize = 32;
 const URL: &str = "url";
 /// The comment after which a built-in file has only rules that need feature level 9.
 const LEVEL_9: &str = "# The rest needs feature level 9.";
+/// The same for feature level 10.
+const LEVEL_10: &str = "# The rest needs feature level 10.";
 /// The comment at the end of a single line that needs feature level 9.
 const LEVEL_9_LINE: &str = "# This line needs feature level 9.";
+/// The same for feature level 10.
+const LEVEL_10_LINE: &str = "# This line needs feature level 10.";
 /// The start of a comment whose text applies only below feature level 9.
 const BELOW_LEVEL_9: &str = "# Below feature level 9: ";
 const FILE_NAMES: [&str; 4] = ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"];
@@ -136,8 +140,18 @@ impl Files {
         all.map(|(name, files)| (*name, Files::from(files.map(str::to_owned))))
     }
 
+    /// Removes the rules of a built-in preset that a node at feature level 9 cannot read.
+    pub fn restrict_to_level_9(&mut self) {
+        let lines = self
+            .hook
+            .split_inclusive('\n')
+            .take_while(|line| !line.starts_with(LEVEL_10));
+        self.hook = lines.filter(|line| !line.contains(LEVEL_10_LINE)).collect();
+    }
+
     /// Removes the rules of a built-in preset that a node at feature level 8 cannot read.
     pub fn restrict_to_level_8(&mut self) {
+        self.restrict_to_level_9();
         for text in [&mut self.hook, &mut self.endpoint] {
             text.truncate(text.find(LEVEL_9).unwrap_or(text.len()));
             let lines = text.split_inclusive('\n');
@@ -375,6 +389,17 @@ mod tests {
                 let hook = crate::hook::Definition::parse(&fill(&preset.files.hook));
                 assert_eq!(hook.unwrap().features, [], "{name}");
             }
+        }
+    }
+
+    #[test]
+    fn every_built_in_preset_has_a_form_for_level_9() {
+        for (name, mut files) in Files::built_in().filter(|(_, files)| !files.hook.is_empty()) {
+            files.restrict_to_level_9();
+            let preset = Preset::parse(files).unwrap();
+            let text = preset.example_values().unwrap().fill(&preset.files.hook);
+            let hook = crate::hook::Definition::parse(&text.unwrap()).unwrap();
+            assert!(hook.features.iter().all(|f| f.is_available_at(9)), "{name}");
         }
     }
 

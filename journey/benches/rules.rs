@@ -40,6 +40,7 @@ fn signal(kind: &str, data: &[(&str, &str)]) -> Signal {
         attributes: BTreeMap::new(),
         history: false,
         trace: None,
+        address_time: None,
     }
 }
 

@@ -4,7 +4,7 @@ pub mod draw;
 pub mod id_text;
 pub mod identifier;
 pub mod phone;
-pub(crate) mod placeholder;
+pub mod placeholder;
 #[cfg(feature = "rules")]
 pub mod reading;
 pub mod reason;

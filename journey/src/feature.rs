@@ -245,6 +245,10 @@ pub enum Feature {
     BroadcastChoices,
     /// The record of removed staff, who receive no more customer data.
     FormerStaff,
+    /// Public forms, and the link `subscribe:TOPIC`.
+    SignUps,
+    /// A signal's `address_time`, and `person`, `routed` and `trim_to` in hook documents.
+    HookPeople,
     /// Email settings that are saved in the catalog.
     EmailSetup,
     /// The record of what `apply` has saved, and of who has changed it since.
@@ -401,6 +405,8 @@ impl Feature {
             Feature::BroadcastChoices => (10, "this broadcast option"),
             Feature::CustomerImport => (10, "customer imports"),
             Feature::ErasureMatching => (10, "erasing hook events by identifier"),
+            Feature::SignUps => (10, "public forms or `subscribe:` links"),
+            Feature::HookPeople => (10, "`person`, `routed`, `trim_to` or `address_time`"),
             Feature::EmailSetup => (10, "saved email settings"),
             Feature::Drift => (10, "drift detection"),
             Feature::Pictures => (10, "uploaded pictures"),

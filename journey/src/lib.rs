@@ -117,7 +117,7 @@ pub use customers::{
     activity, address, adoption, audience, broadcast, contact, customer, date_rule, early, import,
     notice, plan, turn, waiting,
 };
-use data::placeholder;
+pub use data::placeholder;
 #[cfg(feature = "rules")]
 pub use data::reading;
 pub use data::{draw, id_text, identifier, phone, reason, signal, time, trace_parent, value};

@@ -9,7 +9,7 @@ mod merge;
 mod seen;
 mod settings;
 
-pub use conflict::exceeds_limits;
+pub use conflict::{exceeds_limits, were_unlinked};
 pub use settings::{Route, Settings};
 
 use crate::customer::{Customer, CustomerChange};

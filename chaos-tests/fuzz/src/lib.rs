@@ -84,6 +84,7 @@ pub fn language(data: &[u8]) {
                     attributes: BTreeMap::new(),
                     history: false,
                     trace: None,
+                    address_time: None,
                 });
             }
         }

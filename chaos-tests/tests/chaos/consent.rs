@@ -4,6 +4,7 @@ mod files;
 mod hooks;
 mod opt_outs;
 pub mod restores;
+mod sign_up;
 mod suppressions;
 mod topics;
 mod vendors;

@@ -17,6 +17,7 @@ mod json_api;
 mod loan;
 mod order;
 mod oversized;
+mod preset_people;
 mod preset_sequences;
 mod segment;
 mod types;

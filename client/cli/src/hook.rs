@@ -189,6 +189,7 @@ fn kind(hook: &Hook) -> String {
 fn customer(hook: &Hook) -> String {
     match &hook.write_key {
         Some(key) => segment::identifier_names(key).join(" "),
+        None if hook.form.is_some() => "email".to_owned(),
         None if !hook.document.is_empty() => "(in the document)".to_owned(),
         None => {
             let each = hook
@@ -209,6 +210,7 @@ fn who(hook: &Hook) -> String {
             Ok(definition) if definition.verify.is_none() => ANYONE.to_owned(),
             _ => "verified, as the document says".to_owned(),
         },
+        _ if hook.form.is_some() => "anyone, as a public form".to_owned(),
         (None, None) => ANYONE.to_owned(),
         (None, Some(check)) if check.header.is_empty() => "signed, Standard Webhooks".to_owned(),
         (None, Some(check)) => format!("signed, {}", check.header),
@@ -363,6 +365,9 @@ fn to_json(hook: &Hook) -> Value {
         "id_parts": hook.id_parts,
         "id_with_type": hook.id_with_type,
         "time_zone": hook.time_zone,
+        "form": hook.form.as_ref().map(|form| json!({
+            "fields": form.fields, "redirect": form.redirect, "per_address": form.per_address, "per_source": form.per_source,
+        })),
         "segment": hook.write_key.as_ref().map(|key| {
             let [user_id, anonymous_id] = segment::identifier_names(key);
             json!({ "browser": key.browser, "user_id": user_id, "anonymous_id": anonymous_id, "traits": key.traits })

@@ -322,6 +322,7 @@ pub(super) fn unchecked(signal: &Signal) -> Result<theirs::Signal, RowError> {
         attributes: object("attributes", &wire.attributes)?,
         history: false,
         trace: None,
+        address_time: None,
     })
 }
 

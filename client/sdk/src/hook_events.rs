@@ -46,6 +46,11 @@ impl Client {
             total.delivered += page.delivered;
             total.skipped += page.skipped;
             total.failed += page.failed;
+            total.oldest_at = total.oldest_at.into_iter().chain(page.oldest_at).min();
+            total.newest_at = total.newest_at.max(page.newest_at);
+            for (journey, customers) in page.starts {
+                *total.starts.entry(journey).or_default() += customers;
+            }
             for reason in page.reasons {
                 if total.reasons.len() < REASONS && !total.reasons.contains(&reason) {
                     total.reasons.push(reason);

@@ -144,6 +144,7 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
         attributes: attributes.unwrap_or_default(),
         history: sent.history() != v1::History::Unspecified,
         trace: TraceParent::parse(&sent.traceparent),
+        address_time: sent.address_time.map(Time),
     };
     if let Err(more) = signal.check() {
         for (field, why) in more {
@@ -234,6 +235,7 @@ pub fn signal_to(signal: &Signal) -> v1::Signal {
         data: json(&signal.data),
         attributes: json(&signal.attributes),
         traceparent: trace_to(signal.trace.as_ref()),
+        address_time: signal.address_time.map(|t| t.0),
         schema_version: String::new(),
         exact_time: false,
         unless_erased_since: None,
@@ -258,6 +260,7 @@ pub fn signal_from_stored(sent: v1::Signal) -> Result<Signal, Unreadable> {
         attributes: object(&sent.attributes)?,
         history: sent.history() != v1::History::Unspecified,
         trace: TraceParent::parse(&sent.traceparent),
+        address_time: sent.address_time.map(Time),
         id: sent.id,
         source: sent.source,
         kind: sent.r#type,

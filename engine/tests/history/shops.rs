@@ -338,6 +338,7 @@ impl Shop {
             attributes: BTreeMap::new(),
             history: false,
             trace: None,
+            address_time: None,
         };
         let cause = match kind {
             "leaves" => stored::cause::Cause::Leave(stored::LeaveCause::default()),

@@ -117,6 +117,7 @@ pub fn signal(id: &str, kind: &str, customer: &Identifier) -> Signal {
         attributes: BTreeMap::new(),
         history: false,
         trace: None,
+        address_time: None,
     }
 }
 

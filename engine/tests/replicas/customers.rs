@@ -202,6 +202,7 @@ fn a_packed_customer_tells_when_something_is_due_and_since_when_nothing_can_be()
         attributes: BTreeMap::new(),
         history: false,
         trace: None,
+        address_time: None,
     }));
     let timer = EventKind::TimerArmed(Timer {
         visit: 1,
@@ -267,6 +268,7 @@ fn a_signal_that_waited_and_then_moved_nothing_is_listed_as_what_it_was() {
         attributes: BTreeMap::new(),
         history: false,
         trace: None,
+        address_time: None,
     };
     let (held, resumed) = held_and_resumed();
     let waits = EventKind::SignalWaits(Box::new(waited.clone()));

@@ -77,6 +77,7 @@ impl Owner {
             attributes: BTreeMap::new(),
             history: false,
             trace: None,
+            address_time: None,
         };
         let moment = Moment::of(&signal, at);
         let events = match &self.state {

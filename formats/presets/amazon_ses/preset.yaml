@@ -9,3 +9,4 @@ setup: >-
   In SES, send bounces and complaints to the topic, as feedback notifications or through a configuration set. If SES manages
   your subscriptions, publish those events too. In SNS, subscribe the URL to the topic over HTTPS, and leave raw message
   delivery off. Sojourn confirms the subscription.
+  By default, SNS retries for only about a minute, so give the subscription a longer delivery policy.

@@ -29,6 +29,7 @@ customer:
     - 'item.subscriptionType.startsWith("contact.") || item.objectTypeId == "0-1" ? item.objectId : null'
     - 'item.subscriptionType.startsWith("contact.") || item.fromObjectTypeId == "0-1" ? item.fromObjectId : null'
     - 'item.associationType.endsWith("_TO_CONTACT") || item.toObjectTypeId == "0-1" ? item.toObjectId : null'
+    - 'item.subscriptionType == "contact.merge" ? item.primaryObjectId : null'
     - item.vid
     - item.contact_id
   hubspot_record:
@@ -109,3 +110,9 @@ about:
     copy_as: '"hubspot.contact.ticket." + item.subscriptionType.split(".")[1]'
   - { record: deal, id: [item.deal_id, 'item.objectTypeId == "0-3" && !has(item.subscriptionType) ? item.objectId : null'] }
   - { record: ticket, id: [item.ticket_id, 'item.objectTypeId == "0-5" && !has(item.subscriptionType) ? item.objectId : null'] }
+# The rest needs feature level 10.
+# A merge gives the primary contact a new ID.
+person:
+  identifier: hubspot_id
+  same: [item.primaryObjectId, item.newObjectId]
+  duplicates: item.mergedObjectIds

@@ -7,7 +7,7 @@ credentials:
   webhook_secret: The app's client secret
 setup: >-
   Set the URL as the target of your app’s webhooks. For addresses, opt-outs and bounces, subscribe to
-  `contact.privacyDeletion` and to changes of the contact properties `email`, `hs_email_optout`, `hs_email_bad_address`
+  `contact.merge`, `contact.privacyDeletion` and changes of the contact properties `email`, `hs_email_optout`, `hs_email_bad_address`
   and `hs_email_hard_bounce_reason_enum`. If HubSpot does not offer `hs_email_optout`, have a workflow copy it to a
   property named `unsubscribed`, and subscribe to that. These events have only the contact’s ID, so link `hubspot_id`
   and `email`, and import both for your existing contacts. For deals and tickets to reach their contacts, also subscribe to

@@ -46,3 +46,7 @@
   title: Workflow triggered
   fields: []
   customer: [hubspot_id, email]
+- type: hubspot.contact.merge
+  title: Contacts merged
+  fields: [primaryObjectId, newObjectId]
+  customer: [hubspot_id]

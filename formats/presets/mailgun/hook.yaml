@@ -10,7 +10,12 @@ type: ['item.event == "failed" ? "mailgun." + item.severity + "_fail" : null', '
 # An event's ID is unique only within a day.
 id: [item.id, item.timestamp]
 customer:
-  email: item.recipient
+  email:
+    - item.recipient
+    # A rejected message has only its header, which can have a display name or several recipients.
+    - >-
+      item.event == "rejected" && size(item.message.headers.to.split("@")) == 2
+        ? item.message.headers.to.split("<").filter(part, part.contains("@"))[0].replace(">", "") : null
 time: item.timestamp
 # This names the stored copy of the message.
 omit: [storage]

@@ -26,3 +26,7 @@
   title: Link clicked
   fields: [url, tags]
   customer: [email]
+- type: mailgun.rejected
+  title: Email rejected by Mailgun
+  fields: [reject.reason]
+  customer: [email]

@@ -7,3 +7,4 @@ credentials:
 setup: >-
   Add a webhook to each message stream, with at least the events Bounce, Spam Complaint and Subscription Change. Enter the
   user name and password as its Basic auth credentials.
+  Postmark requires a broadcast stream for marketing email, so use that stream’s SMTP host and token as your relay.

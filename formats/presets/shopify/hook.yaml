@@ -18,6 +18,7 @@ customer:
   shopify_id:
     - body.customer.id
     - body.customer_id
+    - body.admin_graphql_api_customer_kept_id.replace("gid://shopify/Customer/", "")
     - 'headers["x-shopify-topic"].startsWith("customers") ? body.id : null'
 time: headers["x-shopify-triggered-at"]
 # The rest needs feature level 9.
@@ -65,7 +66,18 @@ suppress:
 link:
   - { record: order, id: 'headers["x-shopify-topic"].startsWith("orders/") ? body.id : null' }
   - { record: contract, id: 'headers["x-shopify-topic"].startsWith("subscription_contracts/") ? body.id : null' }
+  - { record: return, routed: true, id: 'headers["x-shopify-topic"].startsWith("returns/") ? body.admin_graphql_api_id : null' } # This line needs feature level 10.
 about:
   - { record: contract, id: body.subscription_contract_id }
   - record: order
     id: [body.order_id, body.order_edit.order_id, body.order.id, 'headers["x-shopify-topic"] == "orders/delete" ? body.id : null']
+  - { record: return, id: 'headers["x-shopify-topic"] == "returns/update" ? body.admin_graphql_api_id : null' } # This line needs feature level 10.
+# The rest needs feature level 10.
+person:
+  identifier: shopify_id
+  duplicates: >-
+    body.status in ["completed", "COMPLETED"]
+      ? body.admin_graphql_api_customer_deleted_id.replace("gid://shopify/Customer/", "") : null
+  copied: has(body.customer.id)
+# An order with hundreds of lines is too large for a signal.
+trim_to: [id, product_id, variant_id, line_item_id, sku, title, name, value, quantity, price, amount, code, status, tracking_number, tracking_url]

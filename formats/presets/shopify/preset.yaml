@@ -13,3 +13,4 @@ setup: >-
   `customers_email_marketing_consent/update`, `customers_marketing_consent/update` (SMS) and `customers/update`. If the
   webhooks come from an app, add the compliance topic `customers/redact`. Refunds, fulfilments and disputes name
   only their order, so they need `orders/create` too.
+  Add `customers/merge`, so that merged customers stay one person.

@@ -70,3 +70,7 @@
   title: Subscription payment failed
   fields: [subscription_contract_id, error_code, error_message]
   customer: [shopify_id]
+- type: shopify.customers.merge
+  title: Customers merged
+  fields: [status]
+  customer: [shopify_id]

@@ -44,6 +44,20 @@ link:
     id:
       - 'body.data.object.object == "payment_intent" ? body.data.object.id : null'
       - 'body.data.object.object in ["checkout.session", "invoice"] ? body.data.object.payment_intent : null'
+  - { record: invoice, id: 'body.data.object.object == "invoice" ? body.data.object.id : null' }
 about:
   - { record: payment_intent, id: body.data.object.payment_intent }
   - { record: charge, id: body.data.object.charge }
+  - { record: invoice, id: body.data.object.invoice }
+  - { record: payment_intent, id: body.data.object.payment.payment_intent }
+# The rest needs feature level 10.
+# An invoice keeps the address that it had when it was finalised.
+person:
+  identifier: stripe_id
+  copied: >-
+    body.data.object.object != "customer" || (has(body.data.previous_attributes) && !has(body.data.previous_attributes.email))
+  as_of:
+    - 'body.data.object.object == "customer" ? body.created : null'
+    - body.data.object.status_transitions.finalized_at
+    - body.data.object.created
+    - 0

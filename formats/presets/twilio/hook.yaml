@@ -8,7 +8,8 @@ where: params != ""
 type: ['"twilio.message." + body.MessageStatus', '"twilio.message." + body.SmsStatus']
 id: body.MessageSid
 customer:
-  phone: 'has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To'
+  phone: >-
+    (has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To).replace("whatsapp:", "").replace("rcs:", "")
 suppress:
   address: >-
     (has(body.ErrorCode) && body.ErrorCode != "" && !(has(body.SmsStatus) && body.SmsStatus == "received") ? body.To : body.From)

@@ -11,3 +11,8 @@ customer:
   email: [body.email, 'body.type.startsWith("zen:event-type:user.") ? body.detail.email : null']
   zendesk_id: [body.detail.requester_id, 'body.type.startsWith("zen:event-type:user.") ? body.detail.id : null']
 time: body.time
+# The rest needs feature level 10.
+person:
+  identifier: zendesk_id
+  same: 'body.type.endsWith("user.merged") ? [body.detail.id, body.event.user.id] : null'
+  copied: '!body.type.matches("user[.](created|identity_)")'

@@ -10,3 +10,4 @@ credentials:
 setup: >-
   Create a webhook for Zendesk events, or for a trigger that sends JSON with `type` (such as ticket.solved) and the
   requester’s `email`. Then provide its signing secret as the credential `webhook_secret`.
+  Include the user events for creations, merges and changed identities.

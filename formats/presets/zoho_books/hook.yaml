@@ -25,3 +25,7 @@ customer:
         : body.contact.contact_persons.filter(p, has(p.is_primary_contact) && p.is_primary_contact == true)[0].email
   zoho_books_id: [item.customer_id, item.contact_id]
 time: [item.last_modified_time, item.updated_time]
+# The rest needs feature level 10.
+person:
+  identifier: zoho_books_id
+  copied: '!has(body.contact)'

@@ -52,3 +52,18 @@ about:
   - record: deal
     id: 'item.module == "Deals" && has(item.operation) ? item.id : null'
     copy_as: '"zoho_crm.contact.deal." + item.operation'
+# The rest needs feature level 10.
+# A converted lead gets a new ID. Unless an event has both IDs, the address connects them.
+person:
+  identifier: zoho_crm_id
+  lead: >-
+    (item.module == "Leads" || item.event.startsWith("lead."))
+      && (!has(item.contact_id) || item.contact_id in [null, ""] || item.contact_id == item.id)
+  same:
+    - 'item.event.matches("^(lead|contact)[.]") && item.lead_id != null && string(item.lead_id).matches("^[A-Za-z0-9_]+$") ? item.lead_id : null'
+    - 'item.module == "Leads" || item.event == "lead.converted" ? item.id : null'
+    - item.Converted_Contact.id
+    - body.affected_values.filter(v, v.record_id == item.id)[0].values.Converted_Contact.id
+  email: 'item.module in ["Contacts", "Leads"] ? body.affected_values.filter(v, v.record_id == item.id)[0].values.Email : null'
+  copied: item.event.startsWith("deal.")
+  as_of: [item.modified_time, item.Modified_Time]

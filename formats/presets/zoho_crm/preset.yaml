@@ -17,3 +17,4 @@ setup: >-
   opt-outs, add rules for contacts and leads that run when Email Opt Out changes, and send `Email_Opt_Out` too. With the
   Notification API, watch that field and set `return_affected_field_values`. Deal events without a contact go to the
   contact that the deal’s other events name, so add a rule that sends `contact_id` when a deal is created or its contact changes.
+  Watch `Email` too. When a lead is converted, send the event lead.converted with its `id` and the new `contact_id`.

@@ -29,3 +29,7 @@ link:
   - { record: ticket, id: 'item.eventType in ["Ticket_Add", "Ticket_Update"] ? item.payload.id : null' }
 about:
   - { record: ticket, id: [item.payload.ticketId, 'item.eventType == "Ticket_Delete" ? item.payload.id : null'] }
+# The rest needs feature level 10.
+person:
+  identifier: zoho_desk_id
+  copied: item.eventType.startsWith("Ticket_")

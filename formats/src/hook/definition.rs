@@ -2,6 +2,7 @@
 
 use super::decode::DECODERS;
 use super::each::{self, Level};
+use super::person;
 use super::records::Rules;
 use super::verify::{self, Verify};
 use sojourn_journey::address::ADDRESSES;
@@ -33,7 +34,7 @@ pub(super) const REQUEST_NAMES: [&str; 10] = [
     "params",
     "query_params",
 ];
-const KEYS: [&str; 19] = [
+const KEYS: [&str; 21] = [
     "verify",
     "methods",
     "handshake",
@@ -42,6 +43,7 @@ const KEYS: [&str; 19] = [
     "type",
     "id",
     "customer",
+    "person",
     "link",
     "about",
     "time",
@@ -49,6 +51,7 @@ const KEYS: [&str; 19] = [
     "data",
     "omit",
     "add",
+    "trim_to",
     "attributes",
     "suppress",
     "common_signals",
@@ -127,6 +130,8 @@ pub struct Definition {
     pub(super) suppress: Vec<Suppress>,
     pub(super) common_signals: bool,
     pub(super) records: Rules,
+    pub(super) person: Option<person::Rule>,
+    pub(super) trim_to: Vec<String>,
 }
 
 impl Definition {
@@ -172,6 +177,9 @@ impl Definition {
             each.map(|method| method.one_of(&METHODS)).collect()
         })?;
         let omit = root.optional("omit", |omit| omit.list().iter().map(Entry::text).collect())?;
+        let trim_to = root.optional("trim_to", |names| {
+            names.list().iter().map(Entry::text).collect()
+        })?;
         let add = root.optional("add", |entry| entry.named(EXPRESSIONS))?;
         let attributes = root.optional("attributes", |entry| entry.named(ATTRIBUTES))?;
         let has_rule_list =
@@ -194,6 +202,8 @@ impl Definition {
             condition: root.optional("where", |entry| entry.expression(item))?,
             kind: root.required("type")?.expressions(item)?,
             id: root.choice("id", item)?,
+            person: root.optional("person", |entry| person::Rule::parse(entry, &identifiers))?,
+            trim_to: trim_to.unwrap_or_default(),
             customer: identifiers,
             time: root.choice("time", item)?,
             zone: root.choice("zone", item)?,
@@ -210,6 +220,10 @@ impl Definition {
             has_rule_list.then_some(Feature::OptOutRules),
             (!definition.records.is_empty()).then_some(Feature::HookData),
             common_signals.map(|_| Feature::MessageRecords),
+            (definition.person.is_some()
+                || definition.records.has_routed_links()
+                || !definition.trim_to.is_empty())
+            .then_some(Feature::HookPeople),
             reshapes.then_some(Feature::HookDecoding),
             definition.verify.as_ref().and_then(Verify::feature),
         ];

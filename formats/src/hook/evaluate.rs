@@ -9,6 +9,7 @@ use crate::names;
 use crate::{json, numbers};
 use sojourn_journey::contact::consent::UNSUBSCRIBED;
 use sojourn_journey::expr::{Base, Expression};
+use sojourn_journey::limits::SIGNAL_DATA_BYTES;
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
@@ -59,6 +60,22 @@ fn hide(value: &mut Value, secrets: &[String]) {
         }
         Value::List(list) => list.iter_mut().for_each(|value| hide(value, secrets)),
         Value::Map(map) => map.values_mut().for_each(|value| hide(value, secrets)),
+        _ => {}
+    }
+}
+
+/// Removes all but the `kept` fields from the objects in lists.
+fn trim(value: &mut Value, kept: &[String]) {
+    match value {
+        Value::Map(map) => map.values_mut().for_each(|value| trim(value, kept)),
+        Value::List(list) => {
+            for element in list {
+                if let Value::Map(map) = element {
+                    map.retain(|name, _| kept.contains(name));
+                }
+                trim(element, kept);
+            }
+        }
         _ => {}
     }
 }
@@ -270,6 +287,7 @@ impl Definition {
             .content(reader, item, fallback_id)
             .map_err(Skip::Invalid)?;
         event.signal.source = super::source(name);
+        event.person = self.person(reader, &identifiers).map_err(Skip::Invalid)?;
         event.signal.identifiers = identifiers;
         event.about = about;
         if has_customer {
@@ -289,13 +307,15 @@ impl Definition {
         let id = self.id(reader, &kind)?;
         let time = self.time(reader, &self.time)?;
         let attributes = reader.map("attributes", &self.attributes)?;
+        let (data, notes) = self.trimmed(self.data(reader, item)?);
         Ok(Event {
+            notes,
             has_fallback_id: id.is_none(),
             signal: v1::Signal {
                 id: names::signal_id(id.unwrap_or(fallback_id)),
                 r#type: kind,
                 time,
-                data: Value::Map(self.data(reader, item)?).to_json().into(),
+                data: data.into(),
                 attributes: match attributes.is_empty() {
                     true => Vec::new().into(),
                     false => Value::Map(attributes).to_json().into(),
@@ -318,7 +338,11 @@ impl Definition {
         Ok((parts.len() > 1).then(|| composite_id(parts.iter().map(String::as_str))))
     }
 
-    fn time(&self, reader: &Reader<'_>, choice: &[Expression]) -> Result<Option<i64>, String> {
+    pub(super) fn time(
+        &self,
+        reader: &Reader<'_>,
+        choice: &[Expression],
+    ) -> Result<Option<i64>, String> {
         let Some(text) = reader.text("time", choice)? else {
             return Ok(None);
         };
@@ -347,6 +371,19 @@ impl Definition {
         data.retain(|key, _| !self.omit.contains(key));
         data.extend(reader.map("add", &self.add)?);
         Ok(data)
+    }
+
+    /// The data as JSON, and a note if it was so large that `trim_to` applied.
+    fn trimmed(&self, data: BTreeMap<String, Value>) -> (String, Vec<String>) {
+        let mut data = Value::Map(data);
+        let json = data.to_json();
+        if json.len() <= SIGNAL_DATA_BYTES || self.trim_to.is_empty() {
+            return (json, Vec::new());
+        }
+        trim(&mut data, &self.trim_to);
+        let note =
+            "the data was too large, so the objects in its lists have only the fields in `trim_to`";
+        (data.to_json(), vec![note.to_owned()])
     }
 
     /// The identifiers that can be read, even if others cannot.

@@ -134,6 +134,7 @@ pub(super) fn opts_out(kind: &str, attributes: BTreeMap<String, Value>) -> bool 
         attributes,
         history: false,
         trace: None,
+        address_time: None,
     })
 }
 

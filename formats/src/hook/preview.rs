@@ -71,6 +71,15 @@ pub fn event(
         let notes = consents.map(|one| format!("lifts older opt-outs of {}", one.address));
         event.notes.extend(notes);
         event.notes.extend(event.links.iter().map(Link::to_string));
+        let merge = event.person.as_ref().filter(|person| person.is_merge());
+        event.notes.extend(merge.map(|person| {
+            let ids = person
+                .duplicates
+                .iter()
+                .chain(&person.same)
+                .map(ToString::to_string);
+            format!("merges {}", Vec::from_iter(ids).join(", "))
+        }));
         let signal = match &event.about {
             Some(about) if event.signal.identifiers.is_empty() => {
                 event.notes.push(format!("goes to {about}"));

@@ -53,6 +53,8 @@ pub struct About {
     pub records: Vec<Record>,
     /// The type that their customer gets instead of the event's own.
     pub copy_as: Option<String>,
+    /// The records that their customer gets, such as the return of an order.
+    pub gives: Vec<Record>,
 }
 
 impl About {
@@ -87,6 +89,7 @@ struct LinkRule {
     name: Name,
     is_shared: bool,
     removed: Option<Expression>,
+    is_routed: bool,
 }
 
 #[derive(Debug)]
@@ -143,10 +146,17 @@ impl Rules {
     pub fn parse(root: &Entry<'_>) -> Result<Rules, String> {
         let mut links = Vec::new();
         for rule in rules(root, "link")? {
-            rule.only(&["record", "id", "shared", "removed"])?;
+            rule.only(&["record", "id", "shared", "removed", "routed"])?;
+            let is_routed = rule
+                .optional("routed", |entry| entry.one_of(&["true"]))?
+                .is_some();
+            if is_routed {
+                rule.only(&["record", "id", "routed"])?;
+            }
             let shared = rule.optional("shared", |entry| entry.one_of(&["true", "false"]))?;
             links.push(LinkRule {
                 name: Name::parse(&rule)?,
+                is_routed,
                 is_shared: shared == Some("true"),
                 removed: rule.optional("removed", |entry| entry.expression(Some(ITEM)))?,
             });
@@ -169,6 +179,10 @@ impl Rules {
 
     pub fn is_empty(&self) -> bool {
         self.links.is_empty()
+    }
+
+    pub fn has_routed_links(&self) -> bool {
+        self.links.iter().any(|rule| rule.is_routed)
     }
 
     /// The links of an event that has a customer.
@@ -207,10 +221,16 @@ impl Rules {
             };
             let about = found.get_or_insert_with(|| About {
                 records: Vec::new(),
+                gives: Vec::new(),
                 copy_as: copy_as.clone(),
             });
             if about.copy_as == copy_as {
                 about.records.push(record);
+            }
+        }
+        if let Some(about) = found.as_mut().filter(|_| !has_customer) {
+            for rule in self.links.iter().filter(|rule| rule.is_routed) {
+                about.gives.extend(rule.name.read("link.id", reader)?);
             }
         }
         Ok(found)

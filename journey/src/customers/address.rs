@@ -7,7 +7,7 @@ use crate::customer::Customer;
 use crate::feature::Feature;
 use crate::linking::{Latest, Settings};
 use crate::placeholder::is_placeholder;
-use crate::signal::Identifier;
+use crate::signal::{Identifier, Signal};
 use crate::time::Time;
 use crate::value::Value;
 use std::borrow::Cow;
@@ -18,6 +18,17 @@ pub const ADDRESSES: [&str; 2] = ["email", "phone"];
 
 /// The time of a key, and of an identifier whose arrival was not recorded.
 const OLDEST: Time = Time(i64::MIN);
+
+/// The time of an address that only fills a gap.
+pub const UNDATED: Time = Time(0);
+
+impl Signal {
+    /// The time that the signal gives for its value of `name`, if that is an address.
+    pub(crate) fn address_time_of(&self, name: &str, occurred: Time) -> Option<Time> {
+        let time = self.address_time.filter(|_| ADDRESSES.contains(&name))?;
+        Some(time.max(UNDATED).min(occurred))
+    }
+}
 
 impl Customer {
     /// The value of `customer.NAME`.
@@ -45,21 +56,24 @@ impl Customer {
         self.is_usable(name, &value).then_some(value)
     }
 
-    /// The changes to [`crate::linking::Links::latest`] for a signal with these identifiers. Only one that arrives beside
-    /// a stronger identifier says what the customer's address is.
+    /// The changes to [`crate::linking::Links::latest`] for a signal. An identifier sets the customer's address only if it
+    /// arrives beside a stronger one, or if the signal dates it.
     pub fn newest_identifiers(
         &self,
         identity: Option<&Settings>,
-        sent: &[Identifier],
+        signal: &Signal,
         occurred: Time,
         level: u32,
     ) -> BTreeMap<String, Latest> {
+        let sent = signal.identifiers.as_slice();
         if sent.len() < 2 {
             return BTreeMap::new();
         }
         let keeps_times = Feature::CurrentAddress.is_available_at(level);
         let route = identity.and_then(|settings| settings.route(sent).ok().flatten());
-        let linked = route.iter().flat_map(|r| r.identifiers.iter().skip(1));
+        let dated = |i: &Identifier| signal.address_time_of(&i.name, occurred);
+        let ranked = route.iter().flat_map(|r| r.identifiers.iter().enumerate());
+        let linked = ranked.filter_map(|(rank, i)| (rank > 0 || dated(i).is_some()).then_some(i));
         let is_routed =
             |i: &Identifier| route.is_some() && identity.is_some_and(|s| s.rank(&i.name).is_some());
         let others = sent.iter().skip(1).filter(|i| {
@@ -69,9 +83,9 @@ impl Customer {
                 && !identity.is_some_and(|settings| settings.is_junk(i))
         });
         let mut changes = BTreeMap::new();
-        let usable = linked.chain(others);
+        let usable = linked.chain(others).filter(|i| dated(i) != Some(UNDATED));
         for identifier in usable.filter(|i| self.is_usable(&i.name, &i.value)) {
-            let mut latest = self.after_arrival(identifier, occurred);
+            let mut latest = self.after_arrival(identifier, dated(identifier).unwrap_or(occurred));
             latest.since = latest.since.filter(|_| keeps_times);
             changes.entry(identifier.name.clone()).or_insert(latest);
         }
@@ -150,6 +164,35 @@ impl Customer {
                     self.links.latest.insert(name.to_owned(), latest);
                 }
             }
+        }
+    }
+
+    /// Makes the values of `kept` win over those of a duplicate that an application has merged into it. They keep their
+    /// own times, so the result is the same if one of its events arrives after the merge.
+    pub(crate) fn prefer_addresses(&mut self, kept: &Customer) {
+        for name in ADDRESSES {
+            let own = kept.address(name);
+            let Some(value) = own.clone().or_else(|| self.address(name)) else {
+                continue;
+            };
+            let fallback = Latest {
+                value,
+                occurred: OLDEST,
+                since: Some(OLDEST),
+            };
+            let mut attribute = self
+                .attributes
+                .remove(name)
+                .filter(|a| a.value.to_text() == fallback.value);
+            if own.is_some() {
+                attribute = kept.attributes.get(name).cloned();
+            } else if let Some(attribute) = &mut attribute {
+                attribute.occurred = UNDATED;
+            }
+            self.attributes
+                .extend(attribute.map(|a| (name.to_owned(), a)));
+            let latest = kept.links.latest.get(name).cloned().unwrap_or(fallback);
+            self.links.latest.insert(name.to_owned(), latest);
         }
     }
 

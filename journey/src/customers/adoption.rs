@@ -39,7 +39,7 @@ pub struct Merge<'a> {
     pub level: u32,
     /// The time of the imported row that causes the merge, if one does.
     pub history: Option<Time>,
-    /// An identifier of the customer whose addresses win, if an operator has chosen one.
+    /// An identifier of the customer whose addresses win, if an operator or an application has chosen one.
     pub target: Option<&'a Identifier>,
     /// The positions of both customers' unsettled runs: the active ones, and those whose actions are waiting or have failed.
     pub positions: &'a [Position],
@@ -202,7 +202,10 @@ pub fn adopt(
         let target = merge
             .target
             .and_then(|target| sides.find(|side| side.owns(target)));
-        into.settle_addresses(from, target, merge.link.at);
+        match (target, &merge.link.cause) {
+            (Some(kept), LinkCause::Signal { .. }) => into.prefer_addresses(kept),
+            _ => into.settle_addresses(from, target, merge.link.at),
+        }
     }
     if let Some(theirs) = &from.broadcasts {
         Arc::make_mut(into.broadcasts.get_or_insert_default()).absorb(theirs);

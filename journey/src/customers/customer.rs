@@ -202,6 +202,7 @@ impl Customer {
             if consent::is_reserved(name) {
                 continue;
             }
+            let occurred = signal.address_time_of(name, occurred).unwrap_or(occurred);
             let known = self.attributes.get(name);
             let older = known.is_some_and(|k| k.occurred > occurred);
             let same = known.is_some_and(|k| k.occurred == occurred && k.value == *value);

@@ -255,6 +255,7 @@ impl Calendar<'_> {
             attributes: BTreeMap::new(),
             history: false,
             trace: None,
+            address_time: None,
         }
     }
 

@@ -153,8 +153,7 @@ pub fn plan_capped(
         // Later imports renew the attributes' times, so nothing else would show since when the customer has been known.
         change.activity.record(IMPORTED, Occurrences::at(time));
     }
-    change.latest =
-        customer.newest_identifiers(catalog.identity(), &signal.identifiers, time, level);
+    change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);
     let changes = change.is_felt(&customer);
     if !change.is_empty() {
         Arc::make_mut(&mut customer).apply(&change);

@@ -24,7 +24,7 @@ fn bare(value: &str) -> &str {
 }
 
 /// Whether a value of the identifier or attribute `name` identifies nobody.
-pub(crate) fn is_placeholder(name: &str, value: &str) -> bool {
+pub fn is_placeholder(name: &str, value: &str) -> bool {
     let value = bare(value);
     is_empty_word(value)
         || FILLERS.iter().any(|word| word.eq_ignore_ascii_case(value))

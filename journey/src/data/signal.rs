@@ -35,6 +35,8 @@ pub struct Signal {
     pub history: bool,
     /// Its trace context, which is passed on to the actions that it causes.
     pub trace: Option<TraceParent>,
+    /// When its addresses were the customer's current ones, if the sender says so.
+    pub address_time: Option<Time>,
 }
 
 pub use crate::reason::AWAITS_WAKE;

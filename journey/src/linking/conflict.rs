@@ -17,8 +17,7 @@ impl Settings {
         signal: &[Identifier],
         connecting: &Identifier,
     ) -> Option<String> {
-        unlinked(ours, theirs)
-            .or_else(|| unlinked(theirs, ours))
+        were_unlinked(ours, theirs)
             .or_else(|| self.different_people(ours, theirs, signal, connecting))
             .or_else(|| exceeds_limits(ours, theirs))
     }
@@ -72,6 +71,11 @@ impl Settings {
         }
         values
     }
+}
+
+/// Explains that one of two customers was unlinked from the other; `None` if neither was.
+pub fn were_unlinked(ours: &Customer, theirs: &Customer) -> Option<String> {
+    unlinked(ours, theirs).or_else(|| unlinked(theirs, ours))
 }
 
 fn unlinked(from: &Customer, other: &Customer) -> Option<String> {

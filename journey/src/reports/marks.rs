@@ -197,6 +197,7 @@ mod tests {
             attributes: BTreeMap::new(),
             history: false,
             trace: None,
+            address_time: None,
         };
         let fulfilled = |json: &str| [2, 5, 7].map(|number| conditions.hold(number, &signal(json)));
         assert_eq!(fulfilled(r#"{"amount": 11}"#), [true, true, false]);

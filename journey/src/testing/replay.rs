@@ -191,6 +191,7 @@ pub fn stages(compiled: &Arc<Compiled>, signals: &[(&str, i64)]) -> Vec<String> 
             attributes: BTreeMap::new(),
             history: false,
             trace: None,
+            address_time: None,
         });
     }
     drop(simulation);

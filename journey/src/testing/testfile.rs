@@ -406,6 +406,7 @@ impl<'c> TestRun<'c> {
             attributes: object("attributes", step.attributes.as_ref(), self.text)?,
             history,
             trace: None,
+            address_time: None,
         };
         if let Err(wrong) = signal.check() {
             let texts: Vec<String> = wrong

@@ -24,6 +24,7 @@ fn signal(kind: &str, data: &str, attributes: &str) -> Signal {
         attributes: map(attributes),
         history: false,
         trace: None,
+        address_time: None,
     }
 }
 

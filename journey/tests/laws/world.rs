@@ -193,6 +193,7 @@ impl<'s> World<'s> {
             attributes: map(&row.attributes),
             history: imported.is_some(),
             trace: None,
+            address_time: None,
         });
     }
 

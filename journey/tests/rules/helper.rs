@@ -82,6 +82,7 @@ pub fn signal(text: &str, id: &str, now: Time) -> Signal {
         attributes: BTreeMap::new(),
         history: false,
         trace: None,
+        address_time: None,
     };
     if rest.starts_with('{') {
         let end = rest.find("} ").map_or(rest.len(), |i| i + 1);

@@ -4,7 +4,7 @@
 
 mod capacities;
 pub mod limits;
-mod links;
+pub mod links;
 mod pictures;
 mod sending;
 pub mod suppressions;

@@ -140,9 +140,14 @@ impl ApiContext {
         responder: Responder,
         call: &CallContext,
     ) -> Result<(), Undelivered> {
-        if matches!(&*input, Input::Signal { signal, .. } if signal.history)
-            && let Err(status) = self.require(Feature::HistoryImport)
-        {
+        let needs = match &*input {
+            Input::Signal { signal, .. } if signal.address_time.is_some() => {
+                Some(Feature::HookPeople)
+            }
+            Input::Signal { signal, .. } if signal.history => Some(Feature::HistoryImport),
+            _ => None,
+        };
+        if let Some(Err(status)) = needs.map(|feature| self.require(feature)) {
             return Err(Undelivered {
                 customer,
                 input,

@@ -29,6 +29,8 @@ stripe:
         created: 1772445605
         data: { object: { object: checkout.session, id: cs_1, customer: null, payment_intent: pi_2, customer_details: { email: guest@example.org } } }
     - body: { id: evt_7, type: refund.created, created: 1772445606, data: { object: { object: refund, id: re_2, charge: ch_2, payment_intent: pi_2 } } }
+    - body: { id: evt_9, type: invoice.finalized, created: 1772445607, data: { object: { object: invoice, id: in_1, customer: cus_1 } } }
+    - body: { id: evt_10, type: invoice_payment.paid, created: 1772445608, data: { object: { object: invoice_payment, id: inpay_1, invoice: in_1 } } }
   signals:
     - stripe.customer.created email=ann@example.org
     - stripe.customer.subscription.updated stripe_id=cus_1 /previous_attributes/status=trialing
@@ -37,6 +39,8 @@ stripe:
     - stripe.charge.dispute.created stripe_id=cus_1
     - stripe.checkout.session.completed email=guest@example.org
     - stripe.refund.created email=guest@example.org /id=re_2
+    - stripe.invoice.finalized stripe_id=cus_1
+    - stripe.invoice_payment.paid stripe_id=cus_1
 shopify:
   requests:
     - headers: { x-shopify-topic: checkouts/create, x-shopify-event-id: e1, x-shopify-triggered-at: "2026-03-02T10:00:00.123456789Z" }
@@ -57,6 +61,10 @@ shopify:
       body: { id: 70, order_id: null, subscription_contract_id: 60, error_code: expired_payment_method }
     - headers: { x-shopify-topic: shop/update, x-shopify-event-id: e8, x-shopify-triggered-at: "2026-04-08T10:00:00Z" }
       body: { id: 1, email: owner@example.com }
+    - headers: { x-shopify-topic: returns/request, x-shopify-event-id: e10, x-shopify-triggered-at: "2026-04-09T10:00:00Z" }
+      body: { id: 80, admin_graphql_api_id: "gid://shopify/Return/80", order: { id: 820982911946154508 } }
+    - headers: { x-shopify-topic: returns/update, x-shopify-event-id: e11, x-shopify-triggered-at: "2026-04-10T10:00:00Z" }
+      body: { admin_graphql_api_id: "gid://shopify/Return/80", return_line_items: { removals: [] } }
   signals:
     - shopify.checkouts.create email=ann@example.org
     - shopify.orders.create email=ann@example.org
@@ -66,6 +74,8 @@ shopify:
     - shopify.disputes.create email=ann@example.org
     - shopify.subscription_contracts.create shopify_id=7
     - shopify.subscription_billing_attempts.failure shopify_id=7
+    - shopify.returns.request email=ann@example.org
+    - shopify.returns.update email=ann@example.org
 hubspot:
   requests:
     - body:
@@ -199,11 +209,13 @@ twilio:
     - body: MessageSid=SM1&MessageStatus=delivered&SmsStatus=delivered&To=%2B15005550006&From=%2B15005550001
     - body: MessageSid=SM2&SmsStatus=received&From=%2B15005550006&To=%2B15005550001&Body=STOP
     - body: MessageSid=SM3&MessageStatus=undelivered&SmsStatus=undelivered&ErrorCode=30003&To=%2B15005550007&From=%2B15005550001
+    - body: MessageSid=SM4&SmsStatus=received&From=whatsapp%3A%2B15005550008&To=whatsapp%3A%2B15005550001&Body=Yes
   signals:
     - twilio.message.sent phone=+15005550006
     - twilio.message.delivered phone=+15005550006
     - twilio.message.received phone=+15005550006 /Body=STOP
     - twilio.message.undelivered phone=+15005550007
+    - twilio.message.received phone=+15005550008
   suppressed: [+15005550006 Unsubscribed]
 sendgrid:
   requests:
@@ -340,6 +352,7 @@ mailgun:
     - body: { id: g10, timestamp: 1772445700.25, event: complained, recipient: mg-annoyed@example.org }
     - body: { id: g11, timestamp: 1772445700.25, event: clicked, recipient: mg-left@example.org, url: "https://shop.example/sale" }
     - body: { id: g12, timestamp: 1772445800.25, event: unsubscribed, recipient: mg-left@example.org, tags: [news] }
+    - body: { id: g13, timestamp: 1772445800.25, event: rejected, message: { headers: { to: "Bo <mg-refused@example.org>" } } }
   signals:
     - mailgun.temporary_fail email=mg-slow@example.org
     - mailgun.permanent_fail email=mg-slow@example.org /reason=old
@@ -353,6 +366,7 @@ mailgun:
     - mailgun.complained email=mg-annoyed@example.org
     - mailgun.clicked email=mg-left@example.org
     - mailgun.unsubscribed email=mg-left@example.org
+    - mailgun.rejected email=mg-refused@example.org
   suppressed:
     - mg-gone@example.org HardBounce
     - mg-unknown@example.org HardBounce

@@ -148,6 +148,17 @@ fn read_write_key(node: Node) -> Parsed<v1::WriteKey> {
     })
 }
 
+fn read_form(node: Node) -> Parsed<v1::PublicForm> {
+    Fields::read(node, |fields| {
+        Ok(v1::PublicForm {
+            fields: fields.or_default("fields", texts)?,
+            redirect: fields.required("redirect", text)?,
+            per_address: fields.or_default("per_address", positive)?,
+            per_source: fields.or_default("per_source", positive)?,
+        })
+    })
+}
+
 fn read_check(fields: &mut Fields, has_document: bool) -> Parsed<Option<v1::HookCheck>> {
     let signed = fields.or_default("signed", boolean)?;
     let header = fields.optional("hmac", text)?;
@@ -187,6 +198,7 @@ fn hook_fields(fields: &mut Fields) -> Parsed<v1::Hook> {
         time_zone: fields.or_default("time_zone", text)?,
         data_at: fields.or_default("data_at", text)?,
         write_key: fields.optional("segment", read_write_key)?,
+        form: fields.optional("form", read_form)?,
         check: read_check(fields, !document.is_empty())?,
         document,
         ..Default::default()
@@ -223,7 +235,15 @@ pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
         id_with_type: _,
         time_zone,
         write_key,
+        form,
     } = hook;
+    let form = form.as_ref().map(|form| {
+        Yaml::map()
+            .with("fields", &form.fields)
+            .with("redirect", &form.redirect)
+            .with_plain("per_address", form.per_address)
+            .with_plain("per_source", form.per_source)
+    });
     let pairs = |all: &[v1::Identifier]| Yaml::pairs(all.iter().map(|i| (&i.name, &i.value)));
     let segment = write_key.as_ref().map(|key| {
         Yaml::map()
@@ -248,6 +268,7 @@ pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
         .with("time_zone", time_zone)
         .with("data_at", data_at)
         .with_some("segment", segment)
+        .with_some("form", form)
         .with_plain("signed", signed)
         .with("hmac", &check.header)
         .with(

@@ -22,7 +22,7 @@ pub struct ReplayArgs {
     /// Hook name
     #[arg(value_name = "NAME")]
     name: String,
-    /// Count the events that the hook can map now, without sending them
+    /// Show how many events would be sent, their age and the journeys that they would start
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
@@ -93,6 +93,9 @@ pub(super) async fn replay(
             "skipped": total.skipped,
             "failed": total.failed,
             "reasons": total.reasons,
+            "oldest_at": json::time(total.oldest_at),
+            "newest_at": json::time(total.newest_at),
+            "starts": total.starts,
         }));
     } else {
         let verb = if args.dry_run {
@@ -104,6 +107,21 @@ pub(super) async fn replay(
             "{} {verb}, {} skipped, {} still failing",
             total.delivered, total.skipped, total.failed
         ));
+        if let (Some(oldest), Some(newest)) = (total.oldest_at, total.newest_at) {
+            let now = jiff::Timestamp::now().as_microsecond();
+            let [oldest, newest] =
+                [oldest, newest].map(|at| show::span(now.saturating_sub(at).max(0) as f64 / 1e6));
+            output.data(format_args!(
+                "the oldest happened {oldest} ago, and the newest {newest} ago"
+            ));
+            if total.starts.is_empty() {
+                output.data("they would start no journey directly");
+            }
+        }
+        for (journey, customers) in &total.starts {
+            let customers = show::count_of(*customers as usize, "customer");
+            output.data(format_args!("they would start {journey} for {customers}"));
+        }
     }
     if total.failed == 0 {
         return Ok(());

@@ -3,8 +3,9 @@
 use crate::exit::CliError;
 use crate::{ActorArgs, Output};
 use serde_json::json;
-use sojourn_sdk::wire::{Hook, HookCheck, WriteKey};
+use sojourn_sdk::wire::{Hook, HookCheck, PublicForm, WriteKey};
 use sojourn_sdk::{Client, Identifier};
+use std::num::NonZeroU32;
 use std::path::PathBuf;
 
 /// The flags that only a hook with JSON pointers has.
@@ -22,6 +23,8 @@ const POINTER_FLAGS: [&str; 12] = [
     "signed",
     "hmac",
 ];
+/// The flags that choose a kind of hook other than a form.
+const OTHER_KINDS: [&str; 3] = ["customer", "file", "segment"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum KeyKind {
@@ -61,7 +64,7 @@ pub struct PutArgs {
     #[arg(long, value_name = "POINTER")]
     each: Option<String>,
     /// Customer identifier and its JSON pointer, such as email=/data/email; the first is the customer key
-    #[arg(long, required_unless_present_any = ["file", "segment"], value_name = "NAME=POINTER")]
+    #[arg(long, required_unless_present_any = ["file", "segment", "form"], value_name = "NAME=POINTER")]
     customer: Vec<Identifier>,
     /// Customer attribute and its JSON pointer
     #[arg(long, value_name = "NAME=POINTER")]
@@ -135,6 +138,26 @@ pub struct PutArgs {
     /// Trait that a browser key may set as a customer attribute
     #[arg(long = "trait", value_name = "NAME", requires = "segment", conflicts_with_all = ["customer", "file"])]
     traits: Vec<String>,
+    /// Create a public form, whose URL is safe to put in a web page; its field `email` identifies the customer
+    #[arg(
+        long,
+        requires = "redirect",
+        conflicts_with_all = POINTER_FLAGS,
+        conflicts_with_all = ["file", "segment", "secret_env", "secret_file"]
+    )]
+    form: bool,
+    /// Field of the form that becomes signal data; other fields are ignored
+    #[arg(long, value_name = "NAME", conflicts_with_all = OTHER_KINDS)]
+    field: Vec<String>,
+    /// Page that visitors see after submitting the form
+    #[arg(long, value_name = "URL", conflicts_with_all = OTHER_KINDS)]
+    redirect: Option<String>,
+    /// Maximum submissions per day for one email address, on each node [default: 3]
+    #[arg(long, value_name = "N", conflicts_with_all = OTHER_KINDS)]
+    per_address: Option<NonZeroU32>,
+    /// Maximum submissions per hour from one IP address, on each node [default: 20]
+    #[arg(long, value_name = "N", conflicts_with_all = OTHER_KINDS)]
+    per_source: Option<NonZeroU32>,
     /// Maximum signals per second on each node [default: 100; 1000 for a browser key; 10000 with a signature or server key]
     #[arg(
         long,
@@ -185,6 +208,12 @@ impl PutArgs {
             id_with_type: self.id_with_type,
             time_zone: self.time_zone.clone().unwrap_or_default(),
             write_key,
+            form: self.form.then(|| PublicForm {
+                fields: self.field.clone(),
+                redirect: self.redirect.clone().unwrap_or_default(),
+                per_address: self.per_address.map_or(0, NonZeroU32::get),
+                per_source: self.per_source.map_or(0, NonZeroU32::get),
+            }),
         })
     }
 }

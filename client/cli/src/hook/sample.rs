@@ -62,7 +62,10 @@ pub(super) async fn run(
     };
     let wrong = |why: &str| CliError::no(format!("{}: {why}", args.file.display()));
     let body = read_file(&args.file)?;
-    let is_single = hook.document.is_empty() && hook.write_key.is_none() && hook.each.is_none();
+    let is_single = hook.document.is_empty()
+        && hook.write_key.is_none()
+        && hook.form.is_none()
+        && hook.each.is_none();
     if is_single && hook.id_parts.is_empty() && body.trim_start().starts_with(['{', '[']) {
         // This also works with a server of an earlier release.
         let signal = hook_signal(&hook, body.as_bytes(), preview::DERIVED_ID);

@@ -47,6 +47,7 @@ fn only_the_listed_fields_are_omitted() {
         "Event.Migrated.stalled",
         "Event.Refused.type",
         "IdentifierLink.backfill",
+        "Signal.address_time",
         "Signal.exact_time",
         "Signal.history",
         "Signal.json",

@@ -6,6 +6,7 @@ mod token;
 use super::entities::decode;
 use crate::actions::attempt::Attempt;
 pub(super) use sojourn_journey::contact::message::{PREFERENCES, UNSUBSCRIBE};
+use sojourn_journey::contact::message::{subscribe_topic, subscribe_topics};
 use sojourn_journey::contact::reader::Reader;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::signal::Identifier;
@@ -191,17 +192,30 @@ fn preferences(unsubscribe: &str) -> String {
     }
 }
 
-/// The text part with its unsubscribe and preference links. Its other links are never tracked.
+/// The link to the page that confirms a subscription.
+fn subscribe(unsubscribe: &str, topic: &str) -> String {
+    match unsubscribe.strip_suffix("?subject=unsubscribe") {
+        Some(sender) => format!("{sender}?subject=subscribe%20{topic}"),
+        None => format!("{unsubscribe}/subscribe/{topic}"),
+    }
+}
+
+/// The text part with its unsubscribe, preference and subscribe links. Its other links are never tracked.
 pub(super) fn finish_text(
     mut text: String,
     unsubscribe: &str,
     budget: &Budget,
 ) -> Result<String, OverBudget> {
     budget.write(text.len())?;
-    for (name, url) in [
-        (UNSUBSCRIBE, unsubscribe),
-        (PREFERENCES, &preferences(unsubscribe)),
-    ] {
+    let mut links = vec![
+        (UNSUBSCRIBE.to_owned(), unsubscribe.to_owned()),
+        (PREFERENCES.to_owned(), preferences(unsubscribe)),
+    ];
+    let topics = subscribe_topics(&text)
+        .into_iter()
+        .take(sojourn_journey::limits::TOPICS);
+    links.extend(topics.map(|topic| (format!("subscribe:{topic}"), subscribe(unsubscribe, topic))));
+    for (name, url) in links {
         let placeholder = format!("({name})");
         budget.write(
             text.matches(&placeholder)
@@ -228,6 +242,9 @@ pub(super) fn finish_html(
         }
         if href == PREFERENCES {
             return Some(preferences(unsubscribe));
+        }
+        if let Some(topic) = subscribe_topic(href) {
+            return Some(subscribe(unsubscribe, topic));
         }
         // Loading a style sheet is not a click.
         let is_clickable = !["link", "base"].contains(&element);

@@ -35,6 +35,15 @@ pub(super) enum Fault {
     RelayDown,
 }
 
+const MALFORMED_ADDRESS: [&str; 6] = [
+    "illegal address",
+    "illegal character",
+    "control or whitespace",
+    "missing final '@domain'",
+    "domain contains dot-dot",
+    "invalid domain name",
+];
+
 /// Classifies a reply. `text` is what follows the code; `recipient` is ignored where the text quotes it.
 pub(super) fn classify(step: Step, code: u16, text: &str, recipient: &str) -> Fault {
     let text = text.to_lowercase().replace(&recipient.to_lowercase(), "");
@@ -67,6 +76,8 @@ pub(super) fn classify(step: Step, code: u16, text: &str, recipient: &str) -> Fa
         (5, Step::Data, None) if code == 552 && !mentions(&["quota", "daily", "rate"]) => {
             Fault::Message
         }
+        // Amazon SES does not say which of the message's addresses is malformed.
+        (5, _, None) if code == 554 && mentions(&MALFORMED_ADDRESS) => Fault::Message,
         // These statuses say nothing beyond the reply code, so the wording has to.
         (5, Step::Recipient, None | Some((0 | 5, _) | (1, 0))) if !about_us => {
             let unknown = [
@@ -171,6 +182,7 @@ mod tests {
             (Recipient, "550 client 5.1.1.9 is blocked", Relay),
             (Recipient, "530 log in first", Relay),
             (Recipient, "554 transaction failed", Relay),
+            (Data, "554 Transaction failed: Illegal address", Message),
             (Data, "554 5.2.0 SubmissionQuotaExceededException", Relay),
             (Data, "554 5.2.2 mailbox full", Relay),
             (Data, "550 rejected", Relay),

@@ -60,6 +60,20 @@ impl Router<'_> {
             target: Some(identifier_to(into)),
             ..Default::default()
         };
+        self.merge_on(settings, (from, into), &freeze).await
+    }
+
+    /// Like [`Router::merge`], on the terms in `freeze`.
+    ///
+    /// # Errors
+    /// The customers do not fit into one record, or the deadline passed.
+    pub async fn merge_on(
+        &mut self,
+        settings: &Settings,
+        (from, into): (&Identifier, &Identifier),
+        freeze: &stored::Freeze,
+    ) -> Result<Identifier, Failure> {
+        let command_id = freeze.command_id.as_str();
         loop {
             let ours = self.walk(into, command_id).await?;
             let theirs = self.walk(from, command_id).await?;
@@ -75,7 +89,7 @@ impl Router<'_> {
             if let Some(reason) = exceeds_limits(&ours.customer, &theirs.customer) {
                 return Err(Failure::Refused(reason));
             }
-            if self.join(settings, &ours, &theirs, &freeze).await? {
+            if self.join(settings, &ours, &theirs, freeze).await? {
                 break;
             }
         }

@@ -114,5 +114,6 @@ pub(super) fn notice(audience: &str, entry: &Membership) -> Signal {
         attributes: BTreeMap::new(),
         history: false,
         trace: None,
+        address_time: None,
     }
 }

@@ -62,6 +62,9 @@ fn remedy(url: &str) -> Option<String> {
         }
         Some(("mailto" | "tel", "")) => "add the address or number",
         Some(("javascript" | "vbscript", _)) => "mail clients do not run scripts",
+        Some(("subscribe", _)) if super::message::subscribe_topic(url).is_none() => {
+            "name a topic, as in subscribe:newsletter"
+        }
         Some(("cid", _)) => "messages have no attachments, so put the file on a web server",
         Some((name, _)) if name == "file" || name.len() == 1 => "put the file on a web server",
         Some(("htp" | "htps" | "ttp" | "ttps" | "htttp" | "htttps" | "localhost", _)) => WHOLE,

@@ -18,6 +18,23 @@ use crate::template::html::{self, Token};
 pub const UNSUBSCRIBE: &str = "unsubscribe:";
 /// The URL that authors write for a link to the preference page, where readers can also unsubscribe.
 pub const PREFERENCES: &str = "preferences:";
+/// The start of the URL that authors write for a link that confirms a subscription. The topic follows it.
+const SUBSCRIBE: &str = "subscribe:";
+
+/// The topic of a `subscribe:TOPIC` URL.
+pub fn subscribe_topic(url: &str) -> Option<&str> {
+    url.strip_prefix(SUBSCRIBE)
+        .filter(|topic| crate::definition::is_slug(topic))
+}
+
+/// The topics of the `subscribe:` links in plain text, Markdown or HTML.
+pub fn subscribe_topics(source: &str) -> std::collections::BTreeSet<&str> {
+    let urls = source
+        .split(['(', ')', '<', '>', '"', '\'', '=', '\r', '\n'])
+        .skip(1);
+    urls.filter_map(|url| subscribe_topic(url.rsplit("]: ").next()?))
+        .collect()
+}
 
 /// Whether HTML has a link to [`UNSUBSCRIBE`] or [`PREFERENCES`].
 pub fn has_unsubscribe_link(html: &str) -> bool {

@@ -101,6 +101,7 @@ impl Enrolment<'_> {
             attributes: BTreeMap::new(),
             history: false,
             trace: None,
+            address_time: None,
         };
         let has_rule = compiled
             .entry

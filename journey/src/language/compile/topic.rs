@@ -2,7 +2,7 @@
 
 use super::Builder;
 use crate::action_kind::{ActionKind, Destination};
-use crate::contact::message::{MessageOptions, has_preferences_link};
+use crate::contact::message::{MessageOptions, has_preferences_link, subscribe_topics};
 use crate::contact::topic::check_name;
 use crate::definition::{Location, Slug};
 use crate::document::{Kind, Node};
@@ -32,6 +32,12 @@ impl Builder<'_> {
         let mut parts = ["text", "html"].into_iter().filter_map(text);
         if is_email && parts.any(|part| has_preferences_link(&part)) {
             self.features.insert(Feature::Topics);
+        }
+        for key in ["text", "html"].into_iter().filter(|_| is_email) {
+            for topic in subscribe_topics(&text(key).unwrap_or_default()) {
+                self.features.insert(Feature::SignUps);
+                self.use_topic(topic, &entries[key].1);
+            }
         }
         let is_exempt = options.required || options.internal == Some(true);
         options.topic = self.topic.clone().filter(|_| !is_exempt);

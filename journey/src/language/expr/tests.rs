@@ -71,6 +71,7 @@ fn signal() -> Signal {
         attributes: BTreeMap::new(),
         history: false,
         trace: None,
+        address_time: None,
     }
 }
 

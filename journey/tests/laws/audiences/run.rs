@@ -178,6 +178,7 @@ impl Run {
             })),
             history: sent.history,
             trace: None,
+            address_time: None,
         };
         self.simulation.signal(&signal);
         self.sent.insert(sent.number, signal);

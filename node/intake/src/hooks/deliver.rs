@@ -1,6 +1,7 @@
 //! Sends the events of a request to their customers, and records what became of each. Hooks and write keys share this.
 
 use super::opt_outs::{self, Arrival, Numbered, Recorder, Unrecorded};
+use super::people::people;
 use super::records::RecordEvents;
 use super::results::{Delivered, EventResult, Incomplete, shorten};
 use super::{HooksService, feedback};
@@ -319,6 +320,11 @@ impl Intake {
         admitted?;
         let feedback = feedback::start(&self.api, &self.hook, &all);
         recorder.withhold(&mut items, &personal).await;
+        match Box::pin(self.follow_people(&mut items)).await {
+            Ok(moved) => arrivals.extend(moved),
+            Err(status) => recorder.failure = Some(status),
+        }
+        let followed = Vec::from_iter(people(&items));
         recorder.resubscribe(&items, now).await;
         recorder.follow(&arrivals).await;
 
@@ -335,6 +341,11 @@ impl Intake {
             .send_events(items, may_repeat, recorder.failure.take())
             .await;
         let results = &mut delivered.results;
+        for (index, event) in followed {
+            if results[index].has_conflict() && recorder.failure.is_none() {
+                recorder.failure = Box::pin(self.follow_again(event)).await.err();
+            }
+        }
         in_signals.opt_outs.retain(|(index, _)| {
             let is_late = first_seen[*index].is_some_and(|at| now - at >= RETRY_WINDOW);
             !results[*index].is_settled() || (is_unsure[*index] && is_late)

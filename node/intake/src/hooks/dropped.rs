@@ -1,5 +1,6 @@
 //! Keeps the requests in which a hook dropped events, and serves the HookEvents service.
 
+mod forecast;
 mod replay;
 
 pub(super) use replay::replay;

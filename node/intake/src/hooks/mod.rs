@@ -4,8 +4,10 @@ pub(crate) mod deliver;
 pub mod deliveries;
 mod dropped;
 mod feedback;
+mod forms;
 mod metrics;
 mod opt_outs;
+mod people;
 mod preview;
 mod quotes;
 pub(crate) mod receive;
@@ -26,6 +28,7 @@ use prost::Message;
 use sojourn_engine::catalog::{CatalogState, Hooks};
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
+use sojourn_journey::plan::Catalog;
 use sojourn_node_runtime::dispatch::at_catalog_owner;
 use sojourn_node_runtime::errors::{self, with_reason};
 use sojourn_node_runtime::fields::{actor, workspace};
@@ -43,6 +46,8 @@ const OLD_WORKS: i64 = 86_400_000_000;
 service!(HooksService {
     /// What this node's hooks have received.
     deliveries: std::sync::Arc<deliveries::Deliveries>,
+    /// The recent submissions of public forms.
+    allowances: std::sync::Arc<forms::Allowances>,
     /// The opt-outs that they could not record yet.
     backlog: opt_outs::Backlog,
     /// The results of the searches that senders' retries need.
@@ -69,6 +74,9 @@ async fn validate(service: &HooksService, hook: Option<v1::Hook>) -> Result<v1::
     let api = service.api.clone();
     blocking(move || {
         let definition = validate::mapping(&hook)?;
+        if hook.form.is_some() {
+            api.require(Feature::SignUps)?;
+        }
         validate::secret(&hook, definition.as_ref())?;
         for feature in definition
             .iter()
@@ -117,8 +125,10 @@ impl HooksService {
     /// The URL and the write key that a sender needs; a plain hook has no write key.
     fn credentials(&self, hooks: &Hooks, hook: &CatalogHook, generation: u32) -> (String, String) {
         let (token, base) = (hooks.token(hook, generation), &self.api.public_url);
-        match definition(hook).write_key {
+        let settings = definition(hook);
+        match settings.write_key {
             Some(_) => (base.clone(), token),
+            None if settings.form.is_some() => (format!("{base}/forms/{token}"), String::new()),
             None => (format!("{base}/hooks/{token}"), String::new()),
         }
     }
@@ -140,6 +150,13 @@ impl HooksService {
         // An owner that has not been upgraded would drop the fields that it does not know.
         if request.hook.as_ref().is_some_and(validate::is_general) {
             self.api.require(Feature::GeneralHooks)?;
+        }
+        if request
+            .hook
+            .as_ref()
+            .is_some_and(|hook| hook.form.is_some())
+        {
+            self.api.require(Feature::SignUps)?;
         }
         let (here, needs) = (|| self.save(&call, &request), Some(Feature::Hooks));
         at_catalog_owner(&self.api, &call, rpc::hooks::Put, needs, &request, here).await
@@ -397,6 +414,17 @@ impl HooksService {
         let key = definition.write_key.as_ref();
         let warning = key.and_then(|key| validate::identity_warning(key, view.identity(space)));
         let warning = warning.or_else(|| crate::integrations::outdated::warning(&self.api, &hook));
+        let is_unused = definition.form.is_some()
+            && !Catalog::records(view.workspace_or_empty(space), &definition.r#type)
+            && Catalog::listening(view.workspace_or_empty(space), &definition.r#type).is_empty();
+        let warning = warning.or_else(|| {
+            is_unused.then(|| {
+                format!(
+                    "no journey starts with {} yet, so submissions from new people are discarded",
+                    definition.r#type
+                )
+            })
+        });
         Ok(v1::GetHookResponse {
             warnings: warning.into_iter().chain(any_audience).collect(),
             old_address: old

@@ -13,8 +13,10 @@ pub(crate) use searched::Searched;
 use super::HooksService;
 use crate::limits;
 use futures::future::join_all;
+use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::erasure::hashed_address;
 use sojourn_formats::hook::{Items, OptOut, Reason};
+use sojourn_journey::signal::Identifier;
 use sojourn_node_messaging::suppressions;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::forward::context::CallContext;
@@ -48,6 +50,17 @@ pub(super) struct Arrival {
 }
 
 impl Arrival {
+    /// An address that has belonged to the customer of `owner` since `time`.
+    pub fn at(index: usize, owner: &Identifier, address: String, time: i64) -> Arrival {
+        Arrival {
+            index,
+            owner: identifier_to(owner),
+            address,
+            time,
+            is_key: true,
+        }
+    }
+
     /// The arrivals in a request, if its hook can receive opt-outs that have no address.
     pub fn all(items: &Items, now: i64) -> Vec<Arrival> {
         let events = items.items.iter().enumerate();

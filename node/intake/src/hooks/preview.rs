@@ -6,7 +6,7 @@ use sojourn_engine::clock;
 use sojourn_engine::convert::signal::signal_from;
 use sojourn_formats::hook::preview::{DERIVED_ID, document_items, event, request};
 use sojourn_formats::hook::segment::{CALLS, Envelope, Source};
-use sojourn_formats::hook::{Items, Request, Unreadable, pointer_items};
+use sojourn_formats::hook::{Items, Request, Unreadable, pointer_items, public_form};
 use sojourn_journey::linking::Settings;
 use sojourn_node_runtime::errors::{invalid, invalid_field};
 use sojourn_proto::v1;
@@ -24,6 +24,7 @@ pub(super) fn preview(
     let items = match validate::mapping(&hook)? {
         Some(definition) => document_items(&hook.name, &definition, &request),
         None if hook.write_key.is_some() => segment_items(&hook, identity, &request),
+        None if hook.form.is_some() => public_form::items(&hook, &request, DERIVED_ID),
         None => pointer_items(&hook, &request, DERIVED_ID),
     };
     let items = items.map_err(|why| invalid_field("body", why.to_string()))?;

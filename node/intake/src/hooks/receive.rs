@@ -64,7 +64,9 @@ async fn receive(
         .find(token, clock::wall().0)
         .cloned();
     let found = found.map(|hook| (definition(&hook), hook));
-    let Some((settings, hook)) = found.filter(|(settings, _)| settings.write_key.is_none()) else {
+    let Some((settings, hook)) =
+        found.filter(|(settings, _)| settings.write_key.is_none() && settings.form.is_none())
+    else {
         return deliver::unknown(&api, StatusCode::NOT_FOUND, "there is no such hook").response();
     };
     let mut intake = Intake::new(api, hook, settings);
@@ -110,7 +112,7 @@ async fn receive(
 }
 
 /// The headers without the console's session, which a browser adds to a test request.
-fn sender_headers(headers: &HeaderMap) -> BTreeMap<String, String> {
+pub(super) fn sender_headers(headers: &HeaderMap) -> BTreeMap<String, String> {
     let mut all: BTreeMap<String, String> = BTreeMap::new();
     for (name, value) in headers.iter().filter(|(name, _)| **name != header::COOKIE) {
         let first = all.entry(name.as_str().to_owned());

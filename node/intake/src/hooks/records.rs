@@ -52,7 +52,7 @@ pub(super) struct RecordEvents {
     unrouted: Vec<Unrouted>,
 }
 
-fn key(record: &Record) -> axum::body::Bytes {
+pub(super) fn key(record: &Record) -> axum::body::Bytes {
     let digest = Sha256::digest(record.to_string().as_bytes());
     axum::body::Bytes::copy_from_slice(&digest[..16])
 }
@@ -109,6 +109,7 @@ impl RecordEvents {
                 // Many deals have no contact, and their events would displace those that were really lost.
                 is_disposable: is_copy,
                 records: about.records.iter().map(key).collect(),
+                gives: about.gives.iter().map(key).collect(),
                 ..KeptEvent::default()
             }),
         });
@@ -201,6 +202,10 @@ impl Intake {
                 touched_at: 0,
             }));
         }
+        self.store_links(records).await
+    }
+
+    async fn store_links(&self, mut records: Vec<HookRecord>) -> Result<(), Status> {
         while !records.is_empty() {
             let links = take_part(&mut records, HookRecord::encoded_len);
             let change = HookDataChange {
@@ -237,8 +242,15 @@ impl Intake {
     ) -> Vec<EventResult> {
         let (mut signals, mut sent, mut counts) = (Vec::new(), Vec::new(), Vec::new());
         let mut repeatable = Vec::new();
+        let mut given = Vec::new();
         for (index, (event, links)) in events.iter().enumerate() {
             let before = signals.len();
+            let gives = event.gives.iter().filter(|_| !links.is_empty());
+            given.extend(gives.map(|key| HookRecord {
+                key: key.clone(),
+                links: links.clone(),
+                touched_at: 0,
+            }));
             for link in links {
                 let (Some(customer), Some(signal)) = (&link.customer, &event.signal) else {
                     continue;
@@ -255,6 +267,11 @@ impl Intake {
             counts.push(signals.len() - before);
         }
         self.send_all(signals, repeatable, &mut sent).await;
+        if !sent.iter().any(EventResult::asks_for_retry)
+            && let Err(status) = self.store_links(given).await
+        {
+            sent.iter_mut().for_each(|result| result.defer(&status));
+        }
         let mut sent = sent.into_iter();
         let each = events.iter().zip(counts).map(|((event, links), count)| {
             let mut result = match sent.by_ref().take(count).max_by_key(EventResult::weight) {

@@ -1,6 +1,6 @@
 //! Registers the RPCs for hooks, and the routes that receive webhooks and Segment's calls.
 
-use super::{HooksService, dropped, metrics, opt_outs, receive, records, segment};
+use super::{HooksService, dropped, forms, metrics, opt_outs, receive, records, segment};
 use sojourn_node_runtime::access::Rule;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::{Audience, Registry};
@@ -11,6 +11,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
     let service = HooksService {
         api: registry.api.clone(),
         deliveries: Default::default(),
+        allowances: Default::default(),
         backlog: Default::default(),
         searched: Default::default(),
         feedback: Default::default(),
@@ -34,9 +35,10 @@ pub(crate) fn register(registry: &mut Registry<'_>) -> HooksService {
     // A hook's URL contains its secret.
     let rule = ("/hooks/*", Rule::Public);
     registry.add_routes(Audience::Programs, rule, receive::routes(service.clone()));
-    // The handlers check a write key.
+    // The handlers check a write key or a form's token.
     let api = || service.clone();
     for (path, routes) in [
+        ("/forms/*", forms::routes(api())),
         ("/v1/*", segment::routes(api())),
         ("/sourceConfig*", segment::source_config_routes(api())),
         ("/beacon/*", segment::beacon_routes(api())),

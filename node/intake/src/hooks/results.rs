@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use serde_json::{Map, Value, json};
 use sojourn_engine::erasure::late::ERASED;
-use sojourn_journey::reason::Reason;
+use sojourn_journey::reason::{Reason, is_not_linked};
 use sojourn_proto::v1;
 use tonic::{Code, Status};
 
@@ -141,6 +141,11 @@ impl EventResult {
             self.outcome,
             Outcome::Accepted | Outcome::Unused | Outcome::Duplicate
         )
+    }
+
+    /// Whether one of the signal's identifiers could not be linked.
+    pub(super) fn has_conflict(&self) -> bool {
+        self.notes.iter().any(|note| is_not_linked(note))
     }
 
     /// Whether the event is why the sender must deliver the request again.

@@ -1,6 +1,7 @@
 //! Checks a hook before it is saved or previewed.
 
 use sojourn_engine::actions::outgoing;
+use sojourn_formats::hook::preview::check_unaddressed;
 use sojourn_formats::hook::segment::{
     affects_consent, identifier_names, links_only_visitors, type_prefix,
 };
@@ -17,6 +18,10 @@ use tonic::Status;
 const ID_PARTS: usize = 8;
 /// Bytes of a write key's type prefix.
 const PREFIX_BYTES: usize = 65;
+/// Fields of a public form.
+const FORM_FIELDS: usize = 32;
+/// Bytes of the URL that a form redirects to.
+const REDIRECT_BYTES: usize = 2_000;
 
 fn ensure(holds: bool, field: &str, expected: &str) -> Result<(), Status> {
     match holds {
@@ -58,6 +63,17 @@ pub(super) fn mapping(hook: &v1::Hook) -> Result<Option<Definition>, Status> {
         || hook.each.is_some()
         || hook.no_id
         || !hook.time_zone.is_empty();
+    if let Some(form) = &hook.form {
+        ensure(
+            !has_pointers
+                && hook.document.is_empty()
+                && hook.check.is_none()
+                && hook.write_key.is_none(),
+            "hook.form",
+            "a form cannot have pointers, a document, a signature check or a write key",
+        )?;
+        return public_form(hook, form).map(|()| None);
+    }
     if let Some(key) = &hook.write_key {
         ensure(
             !has_pointers && hook.document.is_empty() && hook.check.is_none(),
@@ -120,6 +136,37 @@ fn key_set_url(text: &str) -> Result<(), String> {
         "http" if is_loopback => Ok(()),
         _ => Err("expected an https URL".to_owned()),
     }
+}
+
+fn public_form(hook: &v1::Hook, form: &v1::PublicForm) -> Result<(), Status> {
+    let sample = v1::Signal {
+        id: hook.name.clone(),
+        source: hook.name.clone(),
+        r#type: hook.r#type.clone(),
+        ..v1::Signal::default()
+    };
+    let application = hook.r#type.split('.').next().unwrap_or_default();
+    ensure(
+        check_unaddressed(sample, super::preview::check_signal).is_ok()
+            && !["email", "audience"]
+                .iter()
+                .any(|own| own.eq_ignore_ascii_case(application)),
+        "hook.type",
+        "expected a signal type such as web.signup; Sojourn's own types, such as email.subscribed, are not allowed",
+    )?;
+    ensure(
+        form.fields.len() <= FORM_FIELDS && form.fields.iter().all(|name| is_name(name)),
+        "hook.form.fields",
+        "expected up to 32 names made of letters, digits, _, . and -",
+    )?;
+    let is_web = ["https://", "http://"]
+        .iter()
+        .any(|scheme| form.redirect.starts_with(scheme));
+    ensure(
+        is_web && form.redirect.len() <= REDIRECT_BYTES && url::Url::parse(&form.redirect).is_ok(),
+        "hook.form.redirect",
+        "expected the full URL of the page to show afterwards, such as https://example.org/thanks",
+    )
 }
 
 fn write_key(hook: &v1::Hook, key: &v1::WriteKey) -> Result<(), Status> {
@@ -234,6 +281,7 @@ fn pointer_hook(hook: &v1::Hook) -> Result<(), Status> {
 /// Checks that an update does not give more rights to a token that may be public.
 pub(super) fn same_kind(before: &v1::Hook, after: &v1::Hook) -> Result<(), String> {
     let kind = |hook: &v1::Hook| match &hook.write_key {
+        None if hook.form.is_some() => "a public form",
         None => "a webhook",
         Some(key) if key.browser => "a browser key",
         Some(_) => "a server key",

@@ -134,10 +134,14 @@ pub(super) async fn proof(
     }
     let signatures = || proof.given.iter().flat_map(|given| decodings(given));
     let is_mac = |algorithm: hmac::Algorithm| {
-        secrets.iter().any(|secret| {
-            let mac = hmac::sign(&hmac::Key::new(algorithm, secret.as_bytes()), &proof.signed);
-            signatures().any(|given| bool::from(mac.as_ref().ct_eq(&given)))
-        })
+        let covers = |signed: &[u8]| {
+            secrets.iter().any(|secret| {
+                let mac = hmac::sign(&hmac::Key::new(algorithm, secret.as_bytes()), signed);
+                signatures().any(|given| bool::from(mac.as_ref().ct_eq(&given)))
+            })
+        };
+        covers(&proof.signed)
+            || with_other_port(&proof.signed, &api.public_url).is_some_and(|signed| covers(&signed))
     };
     let is_signed_by = |kind: Kind, algorithms: &[&'static dyn VerificationAlgorithm]| {
         let keys = public_key::parse(&secret, kind);
@@ -174,7 +178,10 @@ pub(super) async fn proof(
         Algorithm::Sns => false,
         Algorithm::HmacSha256 => is_mac(hmac::HMAC_SHA256),
         Algorithm::HmacSha512 => is_mac(hmac::HMAC_SHA512),
-        Algorithm::HmacSha1 => is_mac(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY),
+        // Twilio lets an account switch to SHA-256 without changing the header.
+        Algorithm::HmacSha1 => {
+            is_mac(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY) || is_mac(hmac::HMAC_SHA256)
+        }
         Algorithm::Equals => proof.given.iter().any(|one| is_secret(one.as_bytes())),
         Algorithm::Basic if basic_credentials(token).is_some_and(|given| is_secret(&given)) => true,
         Algorithm::Basic => {
@@ -199,6 +206,18 @@ pub(super) async fn proof(
             "the signature does not match; check the secret and, if the sender signs the URL, listen.public_url",
         )),
     }
+}
+
+/// Signed text that starts with the public URL, with the port removed or the default one added. Twilio signs either form.
+fn with_other_port(signed: &[u8], public_url: &str) -> Option<Vec<u8>> {
+    let url = url::Url::parse(public_url).ok()?;
+    let host = format!("{}://{}", url.scheme(), url.host_str()?);
+    let port = format!(":{}", url.port_or_known_default()?);
+    let rest = signed.strip_prefix(host.as_bytes())?;
+    Some(match rest.strip_prefix(port.as_bytes()) {
+        Some(path) => [host.as_bytes(), path].concat(),
+        None => [host.as_bytes(), port.as_bytes(), rest].concat(),
+    })
 }
 
 /// The `USER:PASSWORD` in an `Authorization` header.

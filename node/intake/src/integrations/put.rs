@@ -225,6 +225,8 @@ impl IntegrationsService {
         let mut record = updated(before.as_ref(), request)?;
         if !record.custom && self.api.require(Feature::OptOutRules).is_err() {
             record.files.restrict_to_level_8();
+        } else if !record.custom && self.api.require(Feature::HookPeople).is_err() {
+            record.files.restrict_to_level_9();
         }
         let before = before.unwrap_or_default();
         let (hook, endpoint) = (self.hook(space, name), self.endpoint(space, name));

@@ -1,6 +1,7 @@
 //! `/mail/o/…` and `/mail/c/…`: opens and clicks become signals of the customer who got the email.
 
 mod broadcast;
+mod confirm;
 mod origin;
 mod page;
 mod preferences;
@@ -88,7 +89,7 @@ pub async fn clicked(
 
 /// The unsubscribe link of a preview or a test message.
 pub async fn preview() -> Response {
-    let body = "<p>In a real email, this link lets the reader unsubscribe or choose topics. Nobody was unsubscribed.</p>";
+    let body = "<p>In a real email, this link lets the reader unsubscribe, subscribe or choose topics. Nobody was unsubscribed or subscribed.</p>";
     notice(StatusCode::OK, "This was a test email", body)
 }
 
@@ -150,8 +151,8 @@ async fn report(api: &Arc<ApiContext>, link: MailLink, kind: LinkKind, headers: 
     let _ = send_batch(api, CallContext::internal(), request).await;
 }
 
-/// A plain page, for a link that has no reader.
-fn notice(status: StatusCode, title: &str, body: &str) -> Response {
+/// A plain page for a visitor who is not known. `body` is HTML.
+pub fn notice(status: StatusCode, title: &str, body: &str) -> Response {
     let title = escape_html(title);
     let html = format!(
         "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\">\

@@ -1,6 +1,6 @@
 //! Registers the routes behind the links in emails.
 
-use super::{clicked, opened, preferences, preview};
+use super::{clicked, confirm, opened, preferences, preview};
 use axum::Router;
 use axum::routing::get;
 use sojourn_engine::actions::email::links::PREVIEW_PATH;
@@ -22,6 +22,11 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         .route(
             "/mail/u/{token}",
             get(preferences::show).post(preferences::submit),
+        )
+        .route(&format!("{PREVIEW_PATH}/subscribe/{{topic}}"), get(preview))
+        .route(
+            "/mail/u/{token}/subscribe/{topic}",
+            get(confirm::page).post(confirm::page),
         )
         .with_state(api.clone());
     // Each link is signed, and only someone who has a picture can guess its URL.

@@ -4,7 +4,9 @@ use super::{TemplatesService, usage};
 use crate::{limits, sending};
 use sojourn_engine::actions::email::template::{self, Library, Source, split_name, stored_name};
 use sojourn_engine::catalog::{TextKind, Texts};
-use sojourn_journey::contact::message::{has_preferences_link, has_unsubscribe_link};
+use sojourn_journey::contact::message::{
+    has_preferences_link, has_unsubscribe_link, subscribe_topics,
+};
 use sojourn_journey::feature::Feature;
 use sojourn_journey::template::Syntax;
 use sojourn_node_journeys::executions::reading;
@@ -42,6 +44,9 @@ impl TemplatesService {
         }
         if has_preferences_link(&request.text) {
             self.api.require(Feature::Topics)?;
+        }
+        if !subscribe_topics(&request.text).is_empty() {
+            self.api.require(Feature::SignUps)?;
         }
         let liquid = self.api.require(Feature::Liquid).is_ok();
         if !liquid {
@@ -122,6 +127,10 @@ impl TemplatesService {
                     .chain(&template.journey_warnings)
                     .cloned(),
             );
+            warnings.clone_from(&template.warnings);
+            let policy = crate::suppressions::topics::policy(&self.api, space);
+            let topics = subscribe_topics(&request.text).into_iter();
+            warnings.extend(topics.filter_map(|topic| policy.require_topic(topic).err()));
             if let Ok(source) = library.parsed(stored) {
                 warnings
                     .extend(source.unset_attributes(&self.api.shards.signal_types.names(space)));

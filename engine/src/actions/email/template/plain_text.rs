@@ -2,7 +2,7 @@
 
 use super::button;
 use crate::actions::email::entities::decode;
-use sojourn_journey::contact::message::{PREFERENCES, UNSUBSCRIBE};
+use sojourn_journey::contact::message::{PREFERENCES, UNSUBSCRIBE, subscribe_topic};
 use sojourn_journey::template::html::{self, Tag, Token};
 use sojourn_journey::template::{Budget, OverBudget, url};
 
@@ -229,7 +229,8 @@ impl Writer {
         let label = &self.out[start..];
         let says_it = |scheme: &str| url::normalize(&format!("{scheme}{label}")) == href;
         // These are replaced later, and are recognised by their brackets.
-        let is_placeholder = href == UNSUBSCRIBE || href == PREFERENCES;
+        let is_placeholder =
+            href == UNSUBSCRIBE || href == PREFERENCES || subscribe_topic(&href).is_some();
         if !is_placeholder && says_it("") {
             self.out.truncate(start);
             self.out.push_str(&href);

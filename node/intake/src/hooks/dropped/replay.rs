@@ -3,22 +3,22 @@
 //! An entry is removed only after its events have been sent, and their IDs do not depend on when that happens. An
 //! interrupted or concurrent replay therefore causes duplicates, which have no effect.
 
-use super::catalog_change;
+use super::{catalog_change, forecast};
 use crate::hooks::deliver::{Intake, Refusal, decode};
 use crate::hooks::deliveries::Outcome;
 use crate::hooks::preview::check_signal;
 use crate::hooks::quotes;
 use crate::hooks::results::{EventResult, shorten};
-use crate::hooks::{HooksService, definition};
+use crate::hooks::{HooksService, definition, records};
 use crate::integrations::outdated;
 use prost::Message;
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::catalog::hook_data::events_in;
-use sojourn_formats::hook::{Items, Request, Scope, pointer_items, preview};
+use sojourn_formats::hook::{Item, Items, Request, Scope, pointer_items, preview};
 use sojourn_node_runtime::errors::not_changed;
 use sojourn_node_runtime::fields::{actor, workspace};
 use sojourn_node_runtime::forward::context::CallContext;
-use sojourn_proto::stored::{KeptEvent, KeptRequest};
+use sojourn_proto::stored::{KeptEvent, KeptRequest, RecordLink};
 use sojourn_proto::v1;
 use tokio::time::Instant;
 use tonic::Status;
@@ -69,6 +69,8 @@ pub(in crate::hooks) async fn replay(
     let (mut response, mut change) = (v1::ReplayHookEventsResponse::default(), intake.change());
     let stop_at = Instant::now() + call.left() / 3;
     let (mut after, mut entries, mut bytes) = (request.after, 0, 0);
+    // A dry run collects its signals instead of sending them.
+    let mut unsent = request.dry_run.then(Vec::new);
     // Each entry is read just before it is replayed, because an erasure may delete it at any time.
     while let Some(entry) = next_entry(&intake, after) {
         if entries > 0
@@ -81,8 +83,8 @@ pub(in crate::hooks) async fn replay(
         intake.arrived_at = entry.at;
         let mut left = entry.clone();
         let fates = match &mut left.request {
-            Some(kept) => replay_request(&intake, kept, request.dry_run).await,
-            None => Ok(vec![replay_signal(&intake, &entry, request.dry_run).await]),
+            Some(kept) => replay_request(&intake, kept, unsent.as_mut()).await,
+            None => Ok(vec![replay_signal(&intake, &entry, unsent.as_mut()).await]),
         };
         let all_failed =
             |why: String| (0..events_in(&entry)).map(move |_| Fate::Failed(why.clone()));
@@ -97,7 +99,9 @@ pub(in crate::hooks) async fn replay(
             }
         }
     }
-    if !request.dry_run {
+    if let Some(signals) = unsent {
+        Box::pin(forecast::describe(&intake, call, &signals, &mut response)).await?;
+    } else {
         let prepare = |_: &CatalogState| Ok(Some(catalog_change(change)));
         let changed = api.catalog.change_unviewed(by, call.left(), prepare);
         changed.await.map_err(not_changed)?;
@@ -134,17 +138,56 @@ fn count(fates: Vec<Fate>, response: &mut v1::ReplayHookEventsResponse) -> Optio
     first
 }
 
+fn route(intake: &Intake, event: &KeptEvent) -> Vec<RecordLink> {
+    let (state, hook) = (intake.api.catalog.state(), &intake.hook);
+    let data = state.hook_data.get(&hook.workspace, &hook.name);
+    data.map(|data| data.route(event)).unwrap_or_default()
+}
+
+/// An event's signal for each customer of its record.
+fn addressed(event: &KeptEvent, links: Vec<RecordLink>) -> impl Iterator<Item = v1::Signal> {
+    links.into_iter().filter_map(|link| {
+        Some(v1::Signal {
+            identifiers: vec![link.customer?],
+            ..event.signal.clone()?
+        })
+    })
+}
+
+/// Adds the signals that an event would send to `unsent`.
+fn rehearse(intake: &Intake, item: Item, unsent: &mut Vec<v1::Signal>) -> Fate {
+    if let Ok(event) = &item.event
+        && let Some(about) = &event.about
+    {
+        let event = KeptEvent {
+            at: intake.arrived_at,
+            signal: Some(about.signal(&event.signal)),
+            records: about.records.iter().map(records::key).collect(),
+            ..KeptEvent::default()
+        };
+        unsent.extend(addressed(&event, route(intake, &event)));
+    }
+    let event = preview::event(item, check_signal);
+    unsent.extend(event.signal);
+    match event.outcome.as_str() {
+        "accepted" => Fate::Delivered,
+        "ignored" => Fate::Skipped,
+        _ => Fate::Failed(event.message),
+    }
+}
+
 /// Replays an event that has stopped waiting for its record's customer.
-async fn replay_signal(intake: &Intake, event: &KeptEvent, is_dry_run: bool) -> Fate {
-    let links = {
-        let (state, hook) = (intake.api.catalog.state(), &intake.hook);
-        let data = state.hook_data.get(&hook.workspace, &hook.name);
-        data.map(|data| data.route(event)).unwrap_or_default()
-    };
+async fn replay_signal(
+    intake: &Intake,
+    event: &KeptEvent,
+    unsent: Option<&mut Vec<v1::Signal>>,
+) -> Fate {
+    let links = route(intake, event);
     if links.is_empty() {
         return Fate::Failed(event.reason.clone());
     }
-    if is_dry_run {
+    if let Some(unsent) = unsent {
+        unsent.extend(addressed(event, links));
         return Fate::Delivered;
     }
     let mut results = intake.send_routed(&[(event.clone(), links)], &[]).await;
@@ -180,7 +223,7 @@ async fn map(intake: &Intake, kept: &KeptRequest) -> Result<Items, Refusal> {
 async fn replay_request(
     intake: &Intake,
     kept: &mut KeptRequest,
-    is_dry_run: bool,
+    unsent: Option<&mut Vec<v1::Signal>>,
 ) -> Result<Vec<Fate>, String> {
     let mapped = map(intake, kept).await;
     let mut items = mapped.map_err(|refusal| refusal.message().to_owned())?;
@@ -194,22 +237,14 @@ async fn replay_request(
     let numbered = (0u32..).zip(std::mem::take(&mut items.items));
     let wanted = numbered.filter(|(index, _)| kept.dropped.binary_search(index).is_ok());
     items.items = wanted.map(|(_, item)| item).collect();
-    if is_dry_run {
-        let previews = items
-            .items
-            .into_iter()
-            .map(|i| preview::event(i, check_signal));
-        let each = previews.map(|event| match event.outcome.as_str() {
-            "accepted" => Fate::Delivered,
-            "ignored" => Fate::Skipped,
-            _ => Fate::Failed(event.message),
-        });
-        return Ok(each.collect());
-    }
     for item in &mut items.items {
         if let Ok(event) = &mut item.event {
             event.date(intake.arrived_at);
         }
+    }
+    if let Some(unsent) = unsent {
+        let each = items.items.into_iter();
+        return Ok(each.map(|item| rehearse(intake, item, unsent)).collect());
     }
     let delivered = intake.replay(items).await;
     let results = delivered.map_err(|r| r.message().to_owned())?.results;

@@ -1,0 +1,179 @@
+//! Public forms and double opt-in, with the files in examples/signup.
+
+use crate::support::mailing::{Shop, eventually};
+use crate::support::senders::{FORM, Response, described, put_hook, received, request};
+use crate::support::{says, until_execution};
+use anyhow::{Context, Result, ensure};
+use sojourn_chaos_tests::binary::workspace;
+use sojourn_chaos_tests::process::Setup;
+use sojourn_client::Identifier;
+
+const PUBLIC_URL: &str = "http://sojourn.test";
+const CONFIRM: &str = "action=confirm";
+
+async fn run(shop: &Shop, code: i32, line: &str) -> Result<String> {
+    shop.server
+        .commands()
+        .ends(code, &Vec::from_iter(line.split(' ')))
+        .await
+}
+
+/// Starts a server with the example, and returns the form's URL.
+async fn open() -> Result<(Shop, String)> {
+    let shop = Shop::open(Setup::default().env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL)).await?;
+    let example = workspace().join("examples/signup").display().to_string();
+    shop.run(&["apply", &example]).await?;
+    let url = shop.client.hook("signup").await?.address;
+    Ok((shop, url))
+}
+
+/// Sends a request as a page on another site would.
+async fn browse(shop: &Shop, method: &str, url: &str, body: &str) -> Result<Response> {
+    let path = url.strip_prefix(PUBLIC_URL).context("not a public URL")?;
+    let url = format!("http://{}{path}", shop.server.http_address());
+    let headers = [
+        FORM,
+        ("origin", "https://example.org"),
+        ("sec-fetch-site", "cross-site"),
+    ];
+    request(method, &url, &headers, body.as_bytes()).await
+}
+
+/// Submits the form, and returns the link in the email.
+async fn sign_up(shop: &Shop, url: &str, address: &str) -> Result<String> {
+    let sent = browse(shop, "POST", url, &format!("email={address}"))
+        .await?
+        .with_status(303)?;
+    says(&sent.head, "location: https://example.org/check-your-inbox")?;
+    eventually("the email", || !shop.subjects(address).is_empty()).await?;
+    let mail = shop
+        .relay
+        .got()
+        .into_iter()
+        .find(|mail| mail.to == address)
+        .context("no email")?;
+    let text = mail.part("text/plain");
+    let link = text
+        .split(['(', ')'])
+        .find(|part| part.ends_with("/subscribe/newsletter"));
+    let link = link.context(text.clone())?;
+    says(&mail.part("text/html"), link)?;
+    Ok(link.to_owned())
+}
+
+async fn is_subscribed(shop: &Shop, address: &str) -> Result<bool> {
+    let topics = shop
+        .server
+        .commands()
+        .json(&["customer", "topics", &format!("email={address}")])
+        .await?;
+    Ok(topics.to_string().contains(r#""subscribed":true"#))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_the_button_behind_the_emailed_link_subscribes() -> Result<()> {
+    let (shop, url) = &open().await?;
+    let [ann, bo, cy] = ["ann@example.org", "bo@example.org", "cy@example.org"];
+    let link = &sign_up(shop, url, ann).await?;
+    for (method, body) in [
+        ("GET", CONFIRM),
+        ("POST", ""),
+        ("POST", "List-Unsubscribe=One-Click"),
+    ] {
+        let page = browse(shop, method, &format!("{link}?{CONFIRM}"), body).await?;
+        says(&page.body, "Subscribe to “Newsletter”?")?;
+    }
+    ensure!(!is_subscribed(shop, ann).await?);
+    browse(shop, "POST", link, CONFIRM)
+        .await?
+        .with_status(200)?;
+    ensure!(is_subscribed(shop, ann).await?);
+    let both = [
+        "Please confirm your subscription",
+        "Welcome to our newsletter",
+    ];
+    eventually("the welcome", || shop.subjects(ann) == both).await?;
+
+    // Neither the form nor the link lifts a full opt-out.
+    let link = &sign_up(shop, url, bo).await?;
+    run(shop, 0, "customer unsubscribe email=bo@example.org").await?;
+    let again = "email=bo@example.org&unsubscribed=false";
+    browse(shop, "POST", url, again).await?.with_status(303)?;
+    browse(shop, "POST", link, CONFIRM)
+        .await?
+        .with_status(409)?;
+    let key = Identifier::new("email", bo);
+    until_execution(&shop.client, &key, "signup", "has settled", |e| {
+        e.owed.is_empty()
+    })
+    .await?;
+    ensure!(shop.subjects(bo).len() == 1 && !is_subscribed(shop, bo).await?);
+
+    let link = &sign_up(shop, url, cy).await?;
+    run(
+        shop,
+        0,
+        "customer erase email=cy@example.org --reason asked --yes",
+    )
+    .await?;
+    browse(shop, "POST", link, CONFIRM)
+        .await?
+        .with_status(409)
+        .map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
+    let (shop, url) = &open().await?;
+    let form = "signup --form --redirect https://example.org/ --field page";
+    let limited = format!("{form} --type web.signup --per-address 2 --per-source 3");
+    ensure!(put_hook(&shop.server.commands(), &limited).await? == *url);
+    for (body, status) in [
+        ("page=home", 400),
+        ("email=a@example.org,b@example.org", 400),
+        ("email=a@example.org&page[x]=1", 400),
+        (
+            "email=Ann@example.org&page=home&crm_id=7&type=email.subscribed",
+            303,
+        ),
+        ("email=ann%2B1@example.org&page=home", 303),
+        ("email=a.nn@example.org", 429),
+        ("email=bo@example.org&page=home", 303),
+        ("email=cy@example.org", 429),
+    ] {
+        browse(shop, "POST", url, body)
+            .await?
+            .with_status(status)
+            .context(body)?;
+    }
+    let signals = received(&shop.client, "signup").await?;
+    let expected =
+        ["ann+1", "ann", "bo"].map(|name| format!("web.signup email={name}@example.org"));
+    ensure!(described(&signals) == expected, "{signals:?}");
+    ensure!(
+        signals
+            .iter()
+            .all(|s| s.attributes.is_empty() && s.data == r#"{"page":"home"}"#)
+    );
+
+    // The published token gives no other rights, now or later.
+    let as_hook = format!(
+        "http://{}/hooks/{}",
+        shop.server.http_address(),
+        url.rsplit('/').next().unwrap_or_default()
+    );
+    request("POST", &as_hook, &[], b"{}")
+        .await?
+        .with_status(404)?;
+    let as_webhook = run(
+        shop,
+        1,
+        "hook put signup --type web.signup --customer email=/email",
+    )
+    .await?;
+    says(&as_webhook, "is a public form")?;
+    says(
+        &run(shop, 1, &format!("hook put {form} --type email.subscribed")).await?,
+        "not allowed",
+    )
+}

@@ -1,0 +1,80 @@
+//! Maps a submission of a public form. Anyone can send one, so its signal has one identifier and no attributes.
+
+use super::evaluate::{into_list, parse};
+use super::{Event, Items, Request, Unreadable};
+use sojourn_journey::signal::Identifier;
+use sojourn_journey::value::Value;
+use sojourn_proto::v1;
+use std::collections::BTreeMap;
+
+/// The field that identifies the visitor.
+pub const EMAIL: &str = "email";
+/// Characters in one value.
+const VALUE_CHARS: usize = 5_000;
+
+/// Whether a text is one bare address, without a display name or a comment.
+fn is_address(text: &str) -> bool {
+    let has_words = |part: &str, symbols: &str| {
+        let is_allowed = |c: char| c.is_alphanumeric() || symbols.contains(c);
+        part.split('.')
+            .all(|word| !word.is_empty() && word.chars().all(is_allowed))
+    };
+    text.split_once('@').is_some_and(|(local, domain)| {
+        has_words(local, "#$&'*+-/=?^_~") && has_words(domain, "-") && domain.contains('.')
+    })
+}
+
+/// The one event of a submission, whose signal gets this ID.
+///
+/// # Errors
+/// The address or a listed field is not valid. The message is for the visitor.
+pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unreadable> {
+    let given = match parse(&request.json()?)? {
+        Value::Map(given) => given,
+        _ => BTreeMap::new(),
+    };
+    let address = given.get(EMAIL).map(Value::to_text).unwrap_or_default();
+    let customer = Identifier::new(EMAIL, address.trim()).ok();
+    let Some(Identifier { name, value }) = customer.filter(|key| is_address(&key.value)) else {
+        return Err(Unreadable::Malformed(
+            "the email address is missing or not valid".to_owned(),
+        ));
+    };
+    let mut data = BTreeMap::new();
+    for field in hook.form.iter().flat_map(|form| &form.fields) {
+        let is_filled =
+            |value: &&Value| **value != Value::Null && !value.to_text().trim().is_empty();
+        let Some(value) = given.get(field).filter(is_filled) else {
+            continue;
+        };
+        let is_plain = |one: &Value| {
+            !matches!(one, Value::Map(_) | Value::List(_))
+                && one.to_text().chars().count() <= VALUE_CHARS
+        };
+        if !into_list(value.clone()).iter().all(is_plain) {
+            return Err(Unreadable::Malformed(format!(
+                "{field} must be text of at most {VALUE_CHARS} characters"
+            )));
+        }
+        data.insert(field.clone(), value.clone());
+    }
+    let json = Value::Map(data).to_json();
+    let signal = v1::Signal {
+        id: id.to_owned(),
+        source: super::source(&hook.name),
+        r#type: hook.r#type.clone(),
+        identifiers: vec![v1::Identifier { name, value }],
+        data: json.clone().into(),
+        ..v1::Signal::default()
+    };
+    let mut items = Items::new(false);
+    items.push(
+        Ok(Event {
+            signal,
+            ..Event::default()
+        }),
+        Vec::new(),
+        &json,
+    )?;
+    Ok(items)
+}

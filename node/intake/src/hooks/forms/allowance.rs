@@ -1,0 +1,102 @@
+//! Counts a form's submissions by email address and by source. The counts are in memory, under hashes.
+
+use parking_lot::Mutex;
+use sha2::{Digest, Sha256};
+use sojourn_engine::catalog::address::normalize;
+use sojourn_proto::stored::CatalogHook;
+use sojourn_proto::v1::PublicForm;
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::time::Duration;
+use tokio::time::Instant;
+
+const PER_ADDRESS: u32 = 3;
+const PER_SOURCE: u32 = 20;
+const HOUR: Duration = Duration::from_secs(3_600);
+/// The most addresses and sources that are tracked.
+const MAX_ENTRIES: usize = 100_000;
+
+type Key = [u8; 32];
+
+/// The limit of one address or source.
+pub(super) struct Limit {
+    key: Key,
+    most: u32,
+    period: Duration,
+}
+
+impl Limit {
+    fn new(
+        hook: &CatalogHook,
+        subject: &str,
+        (most, default): (u32, u32),
+        period: Duration,
+    ) -> Limit {
+        Limit {
+            key: Sha256::digest(format!("{} {} {subject}", hook.workspace, hook.name)).into(),
+            most: if most == 0 { default } else { most },
+            period,
+        }
+    }
+
+    /// Addresses that differ only in a `+tag` or in dots usually reach the same mailbox, so they count together.
+    pub fn of_address(hook: &CatalogHook, form: &PublicForm, address: &str) -> Limit {
+        let address = normalize(address).unwrap_or_default();
+        let (local, domain) = address.split_once('@').unwrap_or_default();
+        let mailbox = local.split('+').next().unwrap_or_default().replace('.', "");
+        Limit::new(
+            hook,
+            &format!("{mailbox}@{domain}"),
+            (form.per_address, PER_ADDRESS),
+            24 * HOUR,
+        )
+    }
+
+    /// An IPv6 client can choose any address in its /64.
+    pub fn of_source(hook: &CatalogHook, form: &PublicForm, source: Option<IpAddr>) -> Limit {
+        let network = match source.map(|address| address.to_canonical()) {
+            Some(IpAddr::V4(address)) => address.to_string(),
+            Some(IpAddr::V6(address)) => hex::encode(&address.octets()[..8]),
+            None => String::new(),
+        };
+        Limit::new(hook, &network, (form.per_source, PER_SOURCE), HOUR)
+    }
+}
+
+/// The count of each address and source, and when it is reset.
+#[derive(Default)]
+pub struct Allowances(Mutex<HashMap<Key, (u32, Instant)>>);
+
+impl Allowances {
+    /// Counts a submission, unless one of the limits has been reached.
+    pub(super) fn take(&self, limits: &[Limit]) -> bool {
+        let (mut all, now) = (self.0.lock(), Instant::now());
+        if all.len() >= MAX_ENTRIES {
+            // The highest counts stay, so that submitting many addresses once does not reset them.
+            let mut live = Vec::from_iter(all.drain().filter(|(_, (_, until))| *until > now));
+            live.sort_unstable_by_key(|(_, entry)| std::cmp::Reverse(*entry));
+            all.extend(live.into_iter().take(MAX_ENTRIES / 2));
+        }
+        let mut counted = Vec::new();
+        for limit in limits {
+            let live = all.get(&limit.key).filter(|(_, until)| *until > now);
+            let (count, until) = live.copied().unwrap_or((0, now + limit.period));
+            if count >= limit.most {
+                return false;
+            }
+            counted.push((limit.key, (count + 1, until)));
+        }
+        all.extend(counted);
+        true
+    }
+
+    /// Takes back a submission that the server could not process.
+    pub(super) fn refund(&self, limits: &[Limit]) {
+        for limit in limits {
+            self.0
+                .lock()
+                .entry(limit.key)
+                .and_modify(|(count, _)| *count = count.saturating_sub(1));
+        }
+    }
+}

@@ -1,0 +1,333 @@
+//! Keeps a person one customer, with the right address, when their ID or address changes in the sending application.
+//!
+//! Every step is safe to repeat, and the result does not depend on the order in which events arrive.
+
+use super::deliver::Intake;
+use super::opt_outs::Arrival;
+use futures::future::try_join_all;
+use sojourn_engine::convert::linking::cause_to;
+use sojourn_engine::convert::value::identifier_to;
+use sojourn_engine::erasure::RecordId;
+use sojourn_engine::linking::route::{Failure, Router};
+use sojourn_formats::hook::{Event, Items, Person};
+use sojourn_journey::address::UNDATED;
+use sojourn_journey::contact::{EMAIL, consent};
+use sojourn_journey::customer::Customer;
+use sojourn_journey::feature::Feature;
+use sojourn_journey::linking::{LinkCause, Settings};
+use sojourn_journey::signal::Identifier;
+use sojourn_node_journeys::linking::commands::resolve;
+use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_node_runtime::router::merging;
+use sojourn_proto::{stored, v1};
+use tonic::Status;
+use xxhash_rust::xxh3::xxh3_64;
+
+/// Events whose customers are read at the same time.
+const LOOKUPS: usize = 32;
+
+/// The unlinked identifier that marks an ID as a lead's.
+fn lead_mark(id: &Identifier) -> Option<Identifier> {
+    Identifier::new(&format!("lead_{}", id.name), &id.value).ok()
+}
+
+/// Whether all of a customer's IDs in the application are those of leads; `None` if they have none.
+fn is_lead(customer: &Customer, person: &Person) -> Option<bool> {
+    let is_marked = |id: &Identifier| {
+        (person.is_lead && *id == person.id)
+            || lead_mark(id).is_some_and(|mark| customer.identifiers.contains(&mark))
+    };
+    let ids = customer.owned().filter(|id| id.name == person.id.name);
+    ids.map(is_marked).reduce(|all, one| all && one)
+}
+
+/// The ID in the cause of a duplicate's merge, by which its late events are recognised.
+fn duplicate_cause(id: &Identifier) -> String {
+    format!("duplicate-{:016x}", xxh3_64(id.to_string().as_bytes()))
+}
+
+fn has_link_from(customer: &Customer, cause: &str) -> bool {
+    let mut links = customer.links.linked.iter();
+    links.any(|link| matches!(&link.cause, LinkCause::Signal { id, .. } if id == cause))
+}
+
+fn address_of(signal: &v1::Signal) -> Option<Identifier> {
+    let sent = signal.identifiers.iter().find(|one| one.name == EMAIL)?;
+    Identifier::new(EMAIL, &sent.value).ok()
+}
+
+/// Applies `person` to one event.
+struct Follower<'a> {
+    intake: &'a Intake,
+    settings: &'a Settings,
+    person: Person,
+    event: &'a mut Event,
+}
+
+impl Intake {
+    fn identity(&self) -> Settings {
+        let view = self.api.catalog.newest();
+        view.identity(&self.hook.workspace)
+            .cloned()
+            .unwrap_or_default()
+    }
+
+    /// Makes the merges that a request's events imply, and dates their addresses. Returns the addresses that have come to
+    /// belong to another ID, whose opt-out they must inherit.
+    pub(super) async fn follow_people(&self, items: &mut Items) -> Result<Vec<Arrival>, Status> {
+        if people(items).next().is_none() {
+            return Ok(Vec::new());
+        }
+        let (settings, mut arrivals, mut followers) = (self.identity(), Vec::new(), Vec::new());
+        for (index, item) in items.items.iter_mut().enumerate() {
+            let event = item.event.as_mut().ok();
+            if let Some(mut follower) =
+                event.and_then(|event| Follower::new(self, &settings, event))
+            {
+                arrivals.extend(follower.add_identifiers(index));
+                arrivals.extend(follower.merge_ids(index).await?);
+                followers.push(follower);
+            }
+        }
+        for chunk in followers.chunks_mut(LOOKUPS) {
+            let mut each = Vec::new();
+            for follower in chunk {
+                each.push(follower.follow_address());
+            }
+            try_join_all(each).await?;
+        }
+        Ok(arrivals)
+    }
+
+    /// Follows an address again after its signal has met a conflict, which an event that arrived with it may have caused.
+    pub(super) async fn follow_again(&self, mut event: Event) -> Result<(), Status> {
+        let settings = self.identity();
+        let follower = Follower::new(self, &settings, &mut event);
+        match follower {
+            Some(mut follower) => follower.follow_address().await,
+            None => Ok(()),
+        }
+    }
+}
+
+/// The events that have a `person`, with their positions.
+pub(super) fn people(items: &Items) -> impl Iterator<Item = (usize, Event)> {
+    items.items.iter().enumerate().filter_map(|(index, item)| {
+        let event = item.event.as_ref().ok()?;
+        event.person.is_some().then(|| (index, event.clone()))
+    })
+}
+
+impl<'a> Follower<'a> {
+    fn new(intake: &'a Intake, settings: &'a Settings, event: &'a mut Event) -> Option<Self> {
+        let person = event.person.clone()?;
+        let is_available = intake.api.catalog.level().has(Feature::HookPeople);
+        is_available.then_some(Follower {
+            intake,
+            settings,
+            person,
+            event,
+        })
+    }
+
+    fn time(&self) -> i64 {
+        self.event.signal.time.unwrap_or(self.intake.arrived_at)
+    }
+
+    async fn customer(&self, key: &Identifier) -> Result<Customer, Status> {
+        let (intake, call) = (self.intake, CallContext::internal());
+        let found = resolve(&intake.api, &call, &intake.hook.workspace, key).await?;
+        Ok(found.unwrap_or_else(|| Customer::new(key.clone())))
+    }
+
+    /// Whether the event predates the erasure of one of its identifiers. A merge would then bring that person back.
+    fn predates_erasure(&self) -> bool {
+        let (state, address) = (
+            self.intake.api.catalog.state(),
+            address_of(&self.event.signal),
+        );
+        let ids = self.person.same.iter().chain(&self.person.duplicates);
+        ids.chain(&address).any(|id| {
+            let record = RecordId::of(&self.intake.hook.workspace, id).to_string();
+            state
+                .erasures
+                .of_record(&record)
+                .any(|erasure| erasure.at >= self.time())
+        })
+    }
+
+    /// Merges two customers. The newest address wins, unless it is a duplicate's.
+    async fn merge(&mut self, from: &Identifier, into: &Identifier) -> Result<(), Status> {
+        if self.predates_erasure() || self.settings.is_junk(from) || self.settings.is_junk(into) {
+            return Ok(());
+        }
+        let (intake, signal) = (self.intake, &self.event.signal);
+        let is_duplicate = self.person.duplicates.contains(from);
+        let cause = LinkCause::Signal {
+            source: signal.source.clone(),
+            id: if is_duplicate {
+                duplicate_cause(from)
+            } else {
+                signal.id.clone()
+            },
+            kind: signal.r#type.clone(),
+        };
+        let terms = stored::Freeze {
+            cause: Some(cause_to(&cause)),
+            target: is_duplicate.then(|| identifier_to(into)),
+            occurred: signal.time,
+            ..Default::default()
+        };
+        let until = CallContext::internal().until;
+        let mut router = Router::new(&*intake.api.router, &intake.hook.workspace, until);
+        match Box::pin(router.merge_on(self.settings, (from, into), &terms)).await {
+            Ok(_) => {}
+            Err(Failure::Refused(why)) => self
+                .event
+                .notes
+                .push(format!("{from} was not merged: {why}")),
+            Err(Failure::TimedOut) => return Err(merging()),
+        }
+        Ok(())
+    }
+
+    fn add_identifiers(&mut self, index: usize) -> Option<Arrival> {
+        let (time, person, signal) = (self.time(), &self.person, &mut self.event.signal);
+        if person.is_lead && self.settings.is_linkable(&person.id) {
+            signal
+                .identifiers
+                .extend(lead_mark(&person.id).as_ref().map(identifier_to));
+        }
+        let address = person
+            .email
+            .as_ref()
+            .filter(|_| address_of(signal).is_none())?;
+        signal.identifiers.push(identifier_to(address));
+        Some(Arrival::at(index, &person.id, address.value.clone(), time))
+    }
+
+    async fn merge_ids(&mut self, index: usize) -> Result<Vec<Arrival>, Status> {
+        let Person {
+            id,
+            same,
+            duplicates,
+            ..
+        } = self.person.clone();
+        if !self.person.is_merge() {
+            return Ok(Vec::new());
+        }
+        let mut pairs = Vec::from_iter(duplicates.iter().zip(std::iter::repeat(&same[0])));
+        pairs.extend(same.iter().zip(&same[1..]));
+        let is_linked = self.settings.is_linkable(&id);
+        let mut addresses = Vec::new();
+        for (from, into) in pairs {
+            let (theirs, ours) = (self.customer(from).await?, self.customer(into).await?);
+            let refusal = match is_linked {
+                true => sojourn_journey::linking::were_unlinked(&ours, &theirs),
+                false => Some(format!("the workspace does not link `{}`", id.name)),
+            };
+            match &refusal {
+                Some(why) => self
+                    .event
+                    .notes
+                    .push(format!("{from} was not merged: {why}")),
+                None => self.merge(from, into).await?,
+            }
+            if refusal.is_none() || !is_linked {
+                addresses.extend(consent::addresses(&theirs, EMAIL));
+                addresses.extend(consent::addresses(&ours, EMAIL));
+            }
+        }
+        addresses.dedup();
+        if !is_linked {
+            self.carry(&addresses);
+        }
+        // These inherit an opt-out but not a bounce, which concerns only one of them.
+        let each = addresses.into_iter();
+        Ok(each
+            .map(|address| Arrival::at(index, &id, address, i64::MAX))
+            .collect())
+    }
+
+    /// Gives the event's customer the addresses of those who cannot be merged with them, so that an opt-out finds them.
+    fn carry(&mut self, addresses: &[String]) {
+        let signal = &mut self.event.signal;
+        let Some(kept) = addresses.last().filter(|_| address_of(signal).is_none()) else {
+            return;
+        };
+        let valid = addresses
+            .iter()
+            .rev()
+            .flat_map(|one| Identifier::new(EMAIL, one));
+        signal
+            .identifiers
+            .extend(valid.map(|one| identifier_to(&one)));
+        signal
+            .identifiers
+            .truncate(sojourn_journey::limits::SIGNAL_IDENTIFIERS);
+        signal.address_time = Some(UNDATED.0);
+        // Without an attribute, a signal that nothing uses creates no record.
+        if signal.attributes.is_empty() {
+            signal.attributes = serde_json::json!({ EMAIL: kept }).to_string().into();
+        }
+    }
+
+    /// Joins the customers of the event's ID and address where the signal alone would leave one person split, and says
+    /// from when the address counts.
+    async fn follow_address(&mut self) -> Result<(), Status> {
+        let (settings, id) = (self.settings, self.person.id.clone());
+        let address = address_of(&self.event.signal).filter(|one| settings.is_linkable(one));
+        let is_personal = settings.is_linkable(&id) && !settings.shared.contains(&id.name);
+        let Some(address) = address.filter(|_| is_personal) else {
+            return Ok(());
+        };
+        let mut ours = self.customer(&id).await?;
+        let is_duplicate = has_link_from(&ours, &duplicate_cause(&id));
+        let is_weaker = !settings.keeps_key(&id, &address);
+        if !ours.owns(&address) {
+            let theirs = self.customer(&address).await?;
+            let has_moved = is_weaker && ours.owned().any(|one| one.name == EMAIL);
+            let leads = is_lead(&ours, &self.person).zip(is_lead(&theirs, &self.person));
+            let is_conversion =
+                leads.is_some_and(|(a, b)| a != b) && !settings.shared.contains(EMAIL);
+            // The application's ID outranks the address, except that a lead's and a contact's ID may differ.
+            let mut rules = settings.clone();
+            rules.names.retain(|name| *name != id.name);
+            if !is_conversion {
+                rules.names.insert(0, id.name.clone());
+            }
+            let conflict = rules.conflict(&ours, &theirs, &[], &address);
+            match conflict {
+                Some(_) if is_weaker => return Ok(()),
+                None if is_conversion && leads == Some((true, false)) => {
+                    self.merge(&id, &address).await?
+                }
+                None if is_conversion || has_moved => self.merge(&address, &id).await?,
+                _ => {}
+            }
+            // The ID is new to a customer who has already replaced this address.
+            if conflict.is_none()
+                && theirs
+                    .address(EMAIL)
+                    .is_some_and(|now| !now.eq_ignore_ascii_case(&address.value))
+            {
+                ours = theirs;
+            }
+        }
+        let signal = &self.event.signal;
+        // A stronger application, such as a CRM, may have replaced the address that this one still has.
+        let is_outranked =
+            is_weaker && !settings.keeps_key(&address, &ours.key) && signal.attributes.is_empty();
+        let is_copy = self.person.is_copy || is_outranked;
+        let is_known = ours.identifiers.contains(&address) && !has_link_from(&ours, &signal.id);
+        let time = if (is_copy && is_known) || is_duplicate {
+            UNDATED.0
+        } else {
+            // A change wins over a copy with the same time.
+            let time = self.person.as_of.unwrap_or_else(|| self.time());
+            time.saturating_sub(i64::from(self.person.is_copy))
+        };
+        self.event.signal.address_time = Some(time);
+        Ok(())
+    }
+}

@@ -1,0 +1,76 @@
+//! The page behind a `subscribe:TOPIC` link. Only its button subscribes, because link scanners open the link too.
+
+use super::page::Page;
+use super::visit::Visit;
+use super::{notice, read};
+use axum::body::Bytes;
+use axum::extract::{Path, State};
+use axum::http::{HeaderMap, Method, StatusCode};
+use axum::response::Response;
+use sojourn_engine::actions::email::links::LinkKind;
+use sojourn_journey::contact::topic::Topic;
+use sojourn_node_runtime::context::ApiContext;
+use std::sync::Arc;
+use tonic::Status;
+
+enum Standing {
+    Unconfirmed,
+    Subscribed,
+    /// The reader has opted out of everything, has been erased, or is not the customer.
+    Refused,
+}
+
+pub(super) async fn page(
+    State(api): State<Arc<ApiContext>>,
+    Path((token, topic)): Path<(String, String)>,
+    method: Method,
+    headers: HeaderMap,
+    body: Bytes,
+) -> Response {
+    let Some(link) = read(&api, LinkKind::Unsubscribe, &token) else {
+        return notice(StatusCode::NOT_FOUND, "This link is incomplete", "");
+    };
+    let visit = Visit::of(api, link).await;
+    let Some(topic) = visit.policy.topic(&topic) else {
+        return notice(
+            StatusCode::NOT_FOUND,
+            "This subscription is not available",
+            "",
+        );
+    };
+    let confirms = method == Method::POST && body.trim_ascii() == b"action=confirm";
+    let mut page = Page::new(&visit, &headers);
+    let (words, fields) = (page.words, [("action".to_owned(), "confirm".to_owned())]);
+    let (status, heading) = match standing(&visit, topic, confirms).await {
+        Ok(Standing::Subscribed) => (StatusCode::OK, words.joined_topic),
+        Ok(Standing::Refused) => (StatusCode::CONFLICT, words.unchanged),
+        Err(_) if confirms => {
+            page.button(words.retry, &fields);
+            (StatusCode::SERVICE_UNAVAILABLE, words.failed)
+        }
+        Ok(Standing::Unconfirmed) | Err(_) => {
+            page.button(words.confirm, &fields);
+            (StatusCode::OK, words.ask_join)
+        }
+    };
+    let heading = page.about(heading, topic);
+    page.respond(status, &heading)
+}
+
+async fn standing(visit: &Visit, topic: &Topic, confirms: bool) -> Result<Standing, Status> {
+    if !visit.is_complete {
+        return Err(Status::unavailable("the customer could not be looked up"));
+    }
+    if visit.customer().is_none() || visit.consent(visit.customer()).await?.is_unsubscribed {
+        return Ok(Standing::Refused);
+    }
+    if !confirms {
+        return Ok(Standing::Unconfirmed);
+    }
+    // Existing subscribers confirm too, so that a journey that waits for them continues.
+    visit.join(std::slice::from_ref(&topic.topic)).await?;
+    Ok(match visit.topics().await?.contains(&(topic, true)) {
+        true => Standing::Subscribed,
+        false => Standing::Refused,
+    })
+}
