@@ -57,9 +57,34 @@ test("a document is previewed, saved, and replays the event that it could not ma
   await user.click(user.button(/^Save$/));
   await user.click(user.button("Replay…"));
   await user.sees(/1 event will be sent/);
+  await user.sees(/Oldest event:/);
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Replay events"));
   await user.page.getByText("Dropped events (1)").waitFor({ state: "detached" });
+  expect(user.errors).toEqual([]);
+});
+
+test("a sign-up form's HTML takes a visitor to the thank-you page", async () => {
+  const thanks = `${inject("server")}/health`;
+  const user = await User.with(browser, inject("console"));
+  await user.open(`/w/form-${run}/hooks`);
+  await user.click(user.button("New sign-up form…"));
+  await user.type("signup");
+  await user.page.getByLabel("Thank-you page").fill(thanks);
+  await user.page.getByLabel("Fields besides email").fill("first_name");
+  expect(await user.barriers()).toEqual([]);
+  await user.click(user.button(/^Create$/));
+  await user.sees(/no journey starts with web.signup/);
+
+  const page = await browser.newPage();
+  onTestFinished(() => page.close());
+  await page.setContent((await user.page.getByText(/^<form/).textContent()) ?? "");
+  await page.getByLabel("Email").fill("ann@example.com");
+  await page.getByLabel("First name").fill("Ann");
+  await page.getByRole("button").click();
+  await page.waitForURL(thanks);
+  await user.sees(/ann@example.com/);
+  expect(await user.barriers()).toEqual([]);
   expect(user.errors).toEqual([]);
 });
 

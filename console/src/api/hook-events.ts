@@ -9,6 +9,9 @@ export interface Replayed {
   skipped: bigint;
   failed: bigint;
   reasons: string[];
+  oldestAt?: bigint | undefined;
+  /** The number of customers who would start each journey. */
+  starts: Record<string, bigint>;
 }
 
 /** Replays all of a hook's dropped events, and returns the totals. */
@@ -20,7 +23,12 @@ export async function replayHook(
   const page = await (request.dryRun ? call(method, message) : change(method, message));
   if (page.next === undefined) return page;
   const rest = await replayHook(request, page.next);
+  const starts = new Map(Object.entries(rest.starts));
+  for (const [journey, count] of Object.entries(page.starts)) starts.set(journey, count + (starts.get(journey) ?? 0n));
+  const times = [page.oldestAt, rest.oldestAt].filter((at) => at !== undefined);
   return {
+    oldestAt: times.toSorted((a, b) => Number(a - b))[0],
+    starts: Object.fromEntries(starts),
     delivered: page.delivered + rest.delivered,
     skipped: page.skipped + rest.skipped,
     failed: page.failed + rest.failed,

@@ -10,6 +10,7 @@ import { KeptEvents } from "./kept";
 import { verifies } from "./outcomes";
 import { PutHook } from "./put";
 import { PutDocument } from "./put-document";
+import { formHtml, PutForm } from "./put-form";
 import { PutKey } from "./put-key";
 import { TestPayload } from "./test-payload";
 
@@ -75,6 +76,7 @@ function Delete({ workspace, name, isKey, close }: NamedProps) {
 
 function Address({ hook }: { hook: GetHookResponse }) {
   const isKey = hook.writeKey !== "";
+  const form = hook.hook?.form;
   return (
     <div className={style.address}>
       {hook.warnings.map((warning) => (
@@ -82,8 +84,18 @@ function Address({ hook }: { hook: GetHookResponse }) {
           {warning}
         </Notice>
       ))}
-      <h3 className={style.legend}>{isKey ? "Host" : "Webhook URL"}</h3>
+      <h3 className={style.legend}>{isKey ? "Host" : form ? "Form URL" : "Webhook URL"}</h3>
       <Command what={isKey ? "the host" : "the URL"}>{hook.address}</Command>
+      {form && (
+        <>
+          <h3 className={style.legend}>HTML for your website</h3>
+          <Command what="the HTML">{formHtml(hook.address, form.fields)}</Command>
+          <Quiet>
+            To subscribe people to a topic, have your journey email them a link to <code>subscribe:</code> followed by
+            the topic’s name, such as <code>subscribe:newsletter</code>.
+          </Quiet>
+        </>
+      )}
       {isKey && <h3 className={style.legend}>Write key</h3>}
       {isKey && <Command what="the write key">{hook.writeKey}</Command>}
       {hook.oldUntil !== undefined && (
@@ -110,6 +122,7 @@ function Address({ hook }: { hook: GetHookResponse }) {
 }
 
 function Edit(props: { workspace: string; hook: Hook; last: string; close: () => void }) {
+  if (props.hook.form) return <PutForm {...props} />;
   if (props.hook.writeKey) return <PutKey {...props} />;
   return props.hook.document === "" ? <PutHook {...props} /> : <PutDocument {...props} />;
 }
@@ -132,7 +145,7 @@ export function OneHook({ workspace, name }: { workspace: string; name: string }
               <Button small onClick={() => setOpen({ hook, last })}>
                 Edit…{" "}
               </Button>
-              {!hook.check && !named.isKey && !verifies(hook.document) && (
+              {!hook.check && !hook.form && !named.isKey && !verifies(hook.document) && (
                 <Button small onClick={() => setOpen("test")}>
                   Send test payload…
                 </Button>

@@ -12,6 +12,7 @@ import { OneHook } from "./hook";
 import { authenticationOf } from "./outcomes";
 import { PutHook } from "./put";
 import { PutDocument } from "./put-document";
+import { PutForm } from "./put-form";
 import { PutKey } from "./put-key";
 
 /** A hook's page shows its secret URL. */
@@ -37,7 +38,8 @@ function TypeOf({ workspace, hook }: { workspace: string; hook: Hook }) {
   );
 }
 
-function identifiersOf({ customer, document, writeKey }: Hook) {
+function identifiersOf({ customer, document, writeKey, form }: Hook) {
+  if (form) return "email";
   if (document !== "") return <Quiet>from its document</Quiet>;
   if (writeKey) return `${writeKey.userId || "user_id"}, ${writeKey.anonymousId || "anonymous_id"}`;
   return customer.map(({ name, value }) => `${name} from ${value}`).join(", ");
@@ -58,7 +60,7 @@ const columnsOf = (workspace: string): Column<Hook>[] => [
 export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { page: "hooks" }> }) {
   const { workspace, at } = place;
   const read = useRead(Hooks.method.list, { workspace, activity: true });
-  const [open, setOpen] = useState<"fields" | "document" | "key">();
+  const [open, setOpen] = useState<"fields" | "document" | "key" | "form">();
   const hooks = read.data?.hooks ?? [];
   const lastDelivery: Column<Hook> = {
     key: "last",
@@ -76,6 +78,9 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
           <Link to={{ page: "settings", part: "endpoints" }} className={buttonClass()}>
             Outgoing endpoints
           </Link>
+          <Button needs="signals.define" onClick={() => setOpen("form")}>
+            New sign-up form…
+          </Button>
           <Button needs="signals.define" onClick={() => setOpen("key")}>
             New Segment key…
           </Button>
@@ -104,8 +109,8 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
                   </Button>
                 }
               >
-                An incoming webhook gives another application, such as a shop or a form, a URL to post to. Each event
-                becomes a signal. Segment’s analytics libraries need only a write key.
+                An incoming webhook gives another application, such as a shop, a URL to post to. Each event becomes a
+                signal. Segment’s analytics libraries need only a write key.
               </Empty>
             ) : (
               <Table
@@ -123,6 +128,7 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
       <AsCommand>{at === undefined ? "sojourn hook list" : `sojourn hook show ${at}`}</AsCommand>
       {open === "fields" && <PutHook {...dialog} last="" />}
       {open === "document" && <PutDocument {...dialog} last="" />}
+      {open === "form" && <PutForm {...dialog} />}
       {open === "key" && <PutKey {...dialog} />}
     </Page>
   );

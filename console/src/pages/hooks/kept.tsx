@@ -49,7 +49,7 @@ function Events({ caption, rows }: { caption: string; rows: KeptHookEvent[] }) {
   return <Table caption={caption} columns={columns} rows={rows} keyOf={(row) => String(rows.indexOf(row))} />;
 }
 
-function Forecast({ delivered, skipped, failed, reasons }: Replayed) {
+function Forecast({ delivered, skipped, failed, reasons, oldestAt, starts }: Replayed) {
   return (
     <>
       <p>
@@ -57,6 +57,16 @@ function Forecast({ delivered, skipped, failed, reasons }: Replayed) {
         journeys and send messages.
         {skipped > 0n && ` ${many(skipped, "event")} will be removed, because the mapping now ignores them.`}
       </p>
+      {oldestAt !== undefined && (
+        <p>
+          Oldest event: <Time at={oldestAt} />
+        </p>
+      )}
+      {Object.entries(starts).map(([journey, count]) => (
+        <Notice key={journey} tone="warn">
+          {many(count, "customer")} would start the journey {journey}.
+        </Notice>
+      ))}
       {failed > 0n && (
         <Notice tone="warn">
           {many(failed, "event")} would fail again and will be kept: {reasons.join("; ")}
