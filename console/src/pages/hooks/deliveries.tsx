@@ -92,7 +92,7 @@ const columns: Column<Delivery>[] = [
     key: "status",
     title: "Status",
     render: ({ status }) => (
-      <Tag tone={status < 300 ? "good" : "bad"} icon={status < 300 ? "check" : "cross"}>
+      <Tag tone={status < 400 ? "good" : "bad"} icon={status < 400 ? "check" : "cross"}>
         {status}
       </Tag>
     ),

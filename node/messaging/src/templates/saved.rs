@@ -127,7 +127,6 @@ impl TemplatesService {
                     .chain(&template.journey_warnings)
                     .cloned(),
             );
-            warnings.clone_from(&template.warnings);
             let policy = crate::suppressions::topics::policy(&self.api, space);
             let topics = subscribe_topics(&request.text).into_iter();
             warnings.extend(topics.filter_map(|topic| policy.require_topic(topic).err()));
