@@ -3,7 +3,48 @@
 mod guides;
 
 use anyhow::{Context, Result, ensure};
-use sojourn_chaos_tests::binary;
+use sojourn_chaos_tests::mail::MailRelay;
+use sojourn_chaos_tests::process::{Server, Setup};
+use sojourn_chaos_tests::{binary, cli};
+
+/// The words of a command's output, with a placeholder for each time.
+fn without_times(output: &str) -> Vec<&str> {
+    let is_time = |word: &str| word.starts_with("20") && word.ends_with('Z');
+    let words = output.split_whitespace();
+    words
+        .map(|word| if is_time(word) { "TIME" } else { word })
+        .collect()
+}
+
+#[tokio::test]
+async fn the_readme_shows_what_its_commands_print() -> Result<()> {
+    let page = std::fs::read_to_string(binary::workspace().join("README.md"))?;
+    let block = |start: &str| {
+        let found = page.split("```").find_map(|part| part.strip_prefix(start));
+        found.with_context(|| format!("no block starts with {start:?}"))
+    };
+    let folder = tempfile::tempdir()?;
+    std::fs::write(folder.path().join("cart.yaml"), block("yaml\n")?)?;
+    let relay = MailRelay::listen(0).await?;
+    let server = Server::start(
+        Setup::default()
+            .env("SOJOURN_EMAIL__RELAY", &relay.url())
+            .env("SOJOURN_EMAIL__FROM", "shop@example.com"),
+    )
+    .await?;
+    for step in block("console\n$ sojourn ")?.split("$ sojourn ") {
+        let (line, shown) = step.split_once('\n').context("a command and its output")?;
+        let mut command = server.commands().command(line.split(' '))?;
+        command.current_dir(folder.path());
+        let output = cli::output(command).await?;
+        let printed = String::from_utf8([output.stdout, output.stderr].concat())?;
+        ensure!(
+            output.status.success() && without_times(&printed) == without_times(shown),
+            "{line}: {printed}"
+        );
+    }
+    Ok(())
+}
 
 #[test]
 #[ignore = "slow: takes two minutes and the default ports; needs bash, curl and openssl"]
