@@ -1,8 +1,7 @@
-//! What order and place cost: writing the log and syncing it, an entry from its proposal until it is applied, an
-//! entry's stored form, the way from a key's hash to its shard and its voters.
+//! Benchmarks log writes, proposals, entry encoding and shard lookup.
 //!
-//! The log is on the temporary folder's disk, which is really synced: what an fsync takes there is most of the first
-//! two groups. They say nothing of the network, of deciding, or of a machine that does more than count.
+//! The log is in the temporary directory and is really synced, so fsync dominates the first two. The network, journey logic
+//! and real state machines are not measured.
 
 #[path = "../tests/common/mod.rs"]
 mod common;
@@ -24,11 +23,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// About what one decision weighs.
+/// The typical size of a decision.
 const BODY_BYTES: usize = 256;
 const SHARDS: u16 = 32;
 
-/// No checkpoint comes in between.
+/// A configuration that never triggers a checkpoint.
 fn undisturbed(dir: &Path) -> HostConfig {
     HostConfig {
         checkpoint_log_bytes: u64::MAX,
@@ -39,7 +38,6 @@ fn undisturbed(dir: &Path) -> HostConfig {
     }
 }
 
-/// The stored form of an entry at `index`.
 fn entry(index: u64) -> Bytes {
     let record = LogEntry {
         index,
@@ -58,7 +56,7 @@ fn body() -> Bytes {
     Bytes::from(vec![b'x'; BODY_BYTES])
 }
 
-/// One write of the log, as its writer makes it of what so many groups have asked for: one record, one fsync.
+/// Writes the appends of several groups as one record with one fsync, as the log writer does.
 fn write(c: &mut Criterion) {
     let mut benches = c.benchmark_group("log/write");
     for gathered in [1, 8, 64_u64] {
@@ -86,9 +84,8 @@ fn write(c: &mut Criterion) {
     benches.finish();
 }
 
-/// From the proposal until the answer, through the log's writer, openraft and the toy machine: so many at once, then
-/// all of them are waited for. In one group openraft waits for the fsync of one entry before the next; entries of
-/// several groups are gathered by the writer. What is printed beside it: how many shared an fsync.
+/// Times concurrent proposals until they are applied, and prints how many shared an fsync. openraft syncs a group's entries
+/// one at a time, so only entries of different groups are batched.
 fn propose(c: &mut Criterion) {
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let mut benches = c.benchmark_group("group/propose");
@@ -131,7 +128,6 @@ fn propose(c: &mut Criterion) {
     benches.finish();
 }
 
-/// An entry's stored form, there and back.
 fn stored(c: &mut Criterion) {
     let bytes = entry(1 << 20);
     let decoded = format::decode_entry(&bytes).expect("an entry");
@@ -143,7 +139,7 @@ fn stored(c: &mut Criterion) {
     });
 }
 
-/// From the hash of a key to its shard, its owner, its voters; and the ring's proposal for a whole cluster.
+/// Looks up a key's shard, owner and voters, and computes a whole cluster's placement.
 fn place(c: &mut Criterion) {
     let nodes: Vec<RingNode> = (1..=5)
         .map(|id| RingNode {

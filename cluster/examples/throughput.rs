@@ -1,4 +1,4 @@
-//! How many entries a second one group, and 32 groups, take on this disk, and what they cost.
+//! Measures the entry rate and CPU cost of one group and of 32 groups on this disk.
 //!
 //! `cargo run --release -p sojourn-cluster --example throughput [folder]`
 #![allow(clippy::print_stdout)] // its figures are its output
@@ -11,7 +11,6 @@ use sojourn_cluster::{
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Counts, and keeps nothing.
 struct Counter;
 
 struct NoCut;

@@ -1,14 +1,13 @@
 //! Bugs that can be reintroduced on purpose, to show that the simulations find them. They are compiled in only with the
 //! `put-back` feature.
 
-/// A bug that can be put back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
-    /// A write of the log counts before it is on disk. In simulated worlds only: their writer is a task.
+    /// Log writes are acknowledged before they are durable. Affects only the writer task of simulations.
     AckBeforeFsync,
-    /// A read is answered from what is applied here, without asking a majority whether this node still leads.
+    /// Reads use local state without confirming leadership with a majority.
     StaleRead,
-    /// Who leads owns at once, before everything that was acknowledged is applied here.
+    /// A new leader becomes the owner before it has applied every acknowledged entry.
     NoBarrier,
 }
 
@@ -19,7 +18,7 @@ mod there {
 
     static BUG: AtomicU8 = AtomicU8::new(0);
 
-    /// From now on, everything in this process has this bug.
+    /// Enables `bug` for the whole process.
     pub fn put_back(bug: Bug) {
         BUG.store(bug as u8 + 1, Ordering::Relaxed);
     }

@@ -19,22 +19,20 @@ use crate::machine::Cut;
 const BATCH_CHUNKS: usize = 16;
 /// Old chunks are removed this many at a time.
 const DELETE_CHUNKS: u32 = 100;
-/// More generations than this make a new base, whatever their size.
+/// Reaching this many generations forces a new base, however small the deltas are.
 const MAX_GENERATIONS: usize = 64;
-/// One byte says how the chunk is packed, four its unpacked length; then the bytes; in front of all, their CRC-32C.
+/// The header holds a CRC-32C of the rest (4 bytes), a compression flag (1) and the uncompressed length (4).
 const CHUNK_HEADER: usize = 9;
 const PACKED: u8 = 1;
 /// A chunk is 4 to 16 KiB; a larger length can only be damage.
 const MAX_CHUNK: usize = 64 << 20;
 
-// The chunks of a checkpoint that failed stay until a later one succeeds, also on a disk that is nearly full.
+// A failed checkpoint's chunks remain until a later checkpoint succeeds, even if the disk is nearly full.
 
-/// Why a checkpoint store failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoreFault {
-    /// What was being done, and what was found.
     pub what: String,
-    /// Whether what is stored is damaged (as opposed to: the file system refused).
+    /// Whether the stored data is corrupt, as opposed to an I/O error.
     pub damaged: bool,
 }
 
@@ -48,17 +46,14 @@ impl From<StoreFault> for CheckpointError {
     }
 }
 
-/// Takes one chunk and its number within the generation; an error ends the reading.
+/// A callback that receives a chunk and its number within the generation. An error stops the read.
 pub type EachChunk<'a> = dyn FnMut(u32, &[u8]) -> Result<(), StoreFault> + 'a;
 
-/// Where checkpoints are kept. Calls may block. Several groups may use it at once.
+/// Storage for checkpoints. Calls may block, and several groups may call concurrently.
 ///
 /// Nothing is durable before `flush` returns, and until then a crash may keep any part of it.
 pub trait CheckpointStore: Send + Sync + 'static {
     /// Stores chunks `first`, `first + 1`, … of a generation.
-    ///
-    /// # Errors
-    /// The store refused.
     fn put_chunks(
         &self,
         group: GroupId,
@@ -67,35 +62,21 @@ pub trait CheckpointStore: Send + Sync + 'static {
         chunks: &[Vec<u8>],
     ) -> Result<(), StoreFault>;
 
-    /// Stores the manifest of a group, in place of an older one.
-    ///
-    /// # Errors
-    /// The store refused.
+    /// Stores or replaces a group's manifest.
     fn put_manifest(&self, group: GroupId, manifest: &[u8]) -> Result<(), StoreFault>;
 
     /// Removes the manifest of a group, if there is one.
-    ///
-    /// # Errors
-    /// The store refused.
     fn delete_manifest(&self, group: GroupId) -> Result<(), StoreFault>;
 
     /// Makes everything stored so far durable.
     ///
     /// # Errors
-    /// The store refused, or something that was stored for `group` since it was last flushed is gone, because the store
-    /// failed meanwhile, if only for another group.
+    /// Also fails if unflushed data of `group` was lost in an earlier failure, even during another group's call.
     fn flush(&self, group: GroupId) -> Result<(), StoreFault>;
 
-    /// The manifest of a group.
-    ///
-    /// # Errors
-    /// The store refused, or is damaged.
     fn manifest(&self, group: GroupId) -> Result<Option<Vec<u8>>, StoreFault>;
 
-    /// Gives the chunks of a generation in order, until `each` answers an error.
-    ///
-    /// # Errors
-    /// What `each` answered, or the store's own.
+    /// Passes a generation's chunks to `each` in order, stopping at the first error.
     fn read_chunks(
         &self,
         group: GroupId,
@@ -103,10 +84,7 @@ pub trait CheckpointStore: Send + Sync + 'static {
         each: &mut EachChunk<'_>,
     ) -> Result<(), StoreFault>;
 
-    /// The same from chunk `first` on.
-    ///
-    /// # Errors
-    /// As `read_chunks`.
+    /// Like `read_chunks`, but starts at chunk `first`.
     fn read_chunks_from(
         &self,
         group: GroupId,
@@ -122,37 +100,27 @@ pub trait CheckpointStore: Send + Sync + 'static {
         })
     }
 
-    /// The numbers of all generations of a group of which any chunk is stored, rising.
-    ///
-    /// # Errors
-    /// The store refused, or is damaged.
+    /// The generations of `group` that have at least one stored chunk, in ascending order.
     fn generations(&self, group: GroupId) -> Result<Vec<u64>, StoreFault>;
 
-    /// Removes up to `most` chunks of a generation; answers how many.
-    ///
-    /// # Errors
-    /// The store refused.
+    /// Removes up to `most` chunks of a generation, and returns how many it removed.
     fn delete_chunks(&self, group: GroupId, generation: u64, most: u32) -> Result<u32, StoreFault>;
 
     /// Rewrites the files so that they hold nothing that has been removed.
-    ///
-    /// # Errors
-    /// The store refused.
     fn scrub(&self) -> Result<(), StoreFault> {
         Ok(())
     }
 
-    /// Notes that what is stored is damaged, so that the next opening sets it aside.
+    /// Marks the store as corrupt, so that it is set aside at the next start.
     fn mark_corrupt(&self, why: &str);
 
-    /// Bytes on disk.
     fn used_bytes(&self) -> u64;
 
-    /// Where it is, for messages.
+    /// The store's location, for error messages.
     fn place(&self) -> String;
 }
 
-/// A chunk as it is stored.
+/// Compresses a chunk and prepends its header.
 fn pack(packer: &mut zstd::bulk::Compressor<'_>, raw: &[u8]) -> Vec<u8> {
     let mut stored = vec![0; CHUNK_HEADER];
     let length = u32::try_from(raw.len()).unwrap_or(u32::MAX);
@@ -162,7 +130,7 @@ fn pack(packer: &mut zstd::bulk::Compressor<'_>, raw: &[u8]) -> Vec<u8> {
             stored[4] = PACKED;
             stored.extend_from_slice(&packed);
         }
-        // What does not get smaller is stored as it is.
+        // Incompressible chunks are stored uncompressed.
         _ => stored.extend_from_slice(raw),
     }
     let sum = crc32c::crc32c(&stored[4..]);
@@ -170,7 +138,7 @@ fn pack(packer: &mut zstd::bulk::Compressor<'_>, raw: &[u8]) -> Vec<u8> {
     stored
 }
 
-/// The chunk that was stored.
+/// Verifies a stored chunk's checksum and decompresses it.
 pub(crate) fn unpack(stored: &[u8]) -> Result<Vec<u8>, String> {
     let Some((sum, rest)) = stored.split_at_checked(4) else {
         return Err(format!(
@@ -220,7 +188,7 @@ fn fault(what: String) -> StoreFault {
     }
 }
 
-/// Whether the next checkpoint after `last` should be a base: the deltas weigh more than half of theirs.
+/// Whether the next checkpoint should be a base, because the deltas are too many or exceed half the size of their base.
 pub(crate) fn wants_base(last: Option<&Manifest>) -> bool {
     let Some((base, deltas)) = last.and_then(|m| m.generations.split_first()) else {
         return true;
@@ -231,7 +199,7 @@ pub(crate) fn wants_base(last: Option<&Manifest>) -> bool {
 
 /// Writes a cut as the next generation (history, chunks, flush, manifest, flush) and returns the new manifest.
 ///
-/// `last`: the manifest that it continues; `None` writes a base.
+/// The generation is a delta on top of `last`, or a base if `last` is `None`.
 pub(crate) fn write(
     store: &dyn CheckpointStore,
     pins: &Pins,
@@ -335,7 +303,8 @@ pub(crate) fn finish(
     Ok(())
 }
 
-/// Removes what `manifest` does not name and nothing uses, in small steps. Not flushed: a crash at worst brings it back.
+/// Deletes the generations that are neither in `manifest` nor pinned. No flush is needed: at worst, a crash brings them
+/// back.
 pub(crate) fn delete_old(
     store: &dyn CheckpointStore,
     pins: &Pins,
@@ -350,7 +319,7 @@ pub(crate) fn delete_old(
     Ok(())
 }
 
-/// Removes everything of a group, the manifest first: without it, chunks count for nothing. Durable on return.
+/// Durably deletes a group's checkpoints. The manifest goes first, because chunks are ignored without it.
 pub(crate) fn forget(store: &dyn CheckpointStore, group: GroupId) -> Result<(), StoreFault> {
     store.delete_manifest(group)?;
     store.flush(group)?;
@@ -360,7 +329,7 @@ pub(crate) fn forget(store: &dyn CheckpointStore, group: GroupId) -> Result<(), 
     store.flush(group)
 }
 
-/// Reads the manifest of a group; checked, but its chunks are not.
+/// Reads and validates a group's manifest, without checking its chunks.
 pub(crate) fn manifest(
     store: &dyn CheckpointStore,
     group: GroupId,
@@ -377,7 +346,7 @@ pub(crate) fn manifest(
     }
 }
 
-/// Gives every chunk of a checkpoint, unpacked and checked, base first.
+/// Passes every chunk of a checkpoint to `each`, verified and decompressed, starting with the base.
 pub(crate) fn read(
     store: &dyn CheckpointStore,
     group: GroupId,
@@ -412,7 +381,7 @@ pub(crate) fn read(
     Ok(())
 }
 
-/// Copies a checkpoint from another store as one new base. For a replica that takes a snapshot.
+/// Copies a checkpoint from another store as a single base, to install a snapshot.
 pub(crate) fn copy(
     from: &dyn CheckpointStore,
     to: &dyn CheckpointStore,
@@ -430,7 +399,7 @@ pub(crate) fn copy(
             why
         })
     });
-    // The writer's error comes back from the reader as damage, which it is not.
+    // Check this first, because `read` would report a write error as corruption.
     if let Some(error) = failed {
         return Err(error);
     }

@@ -8,12 +8,12 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// On what the work of a host runs.
+/// How a host runs blocking work.
 #[derive(Clone)]
 pub enum Executor {
     /// The log's writer has a thread; checkpoints are written on threads that may block.
     Threads,
-    /// Everything is a task of the runtime that opens the host, so that a world on one thread is repeatable.
+    /// Everything runs as a task on the host's runtime, which keeps single-threaded simulations deterministic.
     Tasks {
         /// How long the next write of the log takes.
         write_takes: Arc<dyn Fn() -> Duration + Send + Sync>,
@@ -29,14 +29,11 @@ impl fmt::Debug for Executor {
     }
 }
 
-/// What a host runs on.
+/// A host's storage and executor.
 #[derive(Clone)]
 pub struct Env {
-    /// The log of all groups.
     pub log: Arc<dyn LogStore>,
-    /// Their checkpoints.
     pub checkpoints: Arc<dyn CheckpointStore>,
-    /// Threads or tasks.
     pub executor: Executor,
 }
 
@@ -49,10 +46,7 @@ impl fmt::Debug for Env {
 }
 
 impl Executor {
-    /// Runs work that may block for long.
-    ///
-    /// # Errors
-    /// A text: it panicked, or the runtime ends.
+    /// Runs blocking work. Fails if the work panics or the runtime shuts down.
     pub async fn blocking<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,

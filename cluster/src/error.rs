@@ -7,88 +7,50 @@ use std::path::PathBuf;
 /// Why a host or a group could not be opened.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum OpenError {
-    /// The file system refused.
     #[error("{what} failed at {path}: {why}")]
     Io {
-        /// What was being done.
         what: String,
-        /// To which file or folder.
         path: PathBuf,
-        /// The operating system's error.
         why: String,
     },
-    /// Another process uses the data folder.
     #[error(
         "the data directory {path} is in use by another process; stop that process, or choose another directory"
     )]
-    Locked {
-        /// The folder that is locked.
-        path: PathBuf,
-    },
+    Locked { path: PathBuf },
     /// Stored data cannot be trusted. Nothing was changed.
     #[error("{what} at {where_}: {consequence}; {todo}")]
     Damaged {
-        /// What was found.
         what: String,
-        /// In which file, at which offset.
+        /// The file and offset.
         where_: String,
-        /// What it means for this node.
+        /// The effect on this node.
         consequence: String,
-        /// What the operator can do.
+        /// Advice for the operator.
         todo: String,
     },
-    /// A setting does not make sense.
     #[error("setting {name}: {why}")]
-    Config {
-        /// The setting.
-        name: String,
-        /// What was found and what is expected.
-        why: String,
-    },
-    /// The machine could not take back its state or replay its log.
+    Config { name: String, why: String },
+    /// The state machine could not restore its state or replay its log.
     #[error("{group} cannot be opened: {why}")]
-    Machine {
-        /// Whose machine.
-        group: GroupId,
-        /// Its error.
-        why: String,
-    },
-    /// The group is open already in this host.
+    Machine { group: GroupId, why: String },
     #[error("{group} is already open")]
-    AlreadyOpen {
-        /// Which.
-        group: GroupId,
-    },
+    AlreadyOpen { group: GroupId },
     /// Deleting the group on this node was interrupted, so what remains is not a valid state.
     #[error("{group} was only partly deleted on this node; finish deleting it before rejoining it")]
-    HalfForgotten {
-        /// Which.
-        group: GroupId,
-    },
+    HalfForgotten { group: GroupId },
     /// The host has stopped because a write failed.
     #[error("the node has stopped: {0}")]
     Failed(Failure),
 }
 
-/// Why a group was not closed, or not forgotten. The same call again goes on where this one stopped.
+/// An error from closing or deleting a group. Repeating the call resumes the operation.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ForgetError {
-    /// Something still uses the group. If it was open, it takes no part any more.
+    /// The group is still in use. If it was open, it has stopped participating in Raft.
     #[error("{group} is still in use: {why}; try again")]
-    Busy {
-        /// Which.
-        group: GroupId,
-        /// By what.
-        why: String,
-    },
-    /// The checkpoint store refused.
+    Busy { group: GroupId, why: String },
     #[error("the checkpoints of {group} cannot be removed: {why}")]
-    Store {
-        /// Whose.
-        group: GroupId,
-        /// The store's error.
-        why: String,
-    },
+    Store { group: GroupId, why: String },
     /// The host has stopped because a write failed.
     #[error("the node has stopped: {0}")]
     Failed(Failure),
@@ -104,16 +66,15 @@ impl OpenError {
     }
 }
 
-/// A write or fsync failed: nothing more is acknowledged, the node must stop.
+/// A failed write or fsync. The node acknowledges nothing further and must stop.
 ///
-/// It is never tried again: after a failed fsync it is unknown what the disk holds until the files are read again.
+/// The write is never retried, because after a failed fsync the files' contents are unknown until they are reread.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
-    /// What failed, with the operating system's words.
+    /// The failed operation and the operating system's error.
     pub what: String,
-    /// In which folder.
     pub where_: String,
-    /// What the operator can do.
+    /// Advice for the operator.
     pub todo: String,
 }
 
@@ -126,44 +87,32 @@ impl fmt::Display for Failure {
 /// Why an entry was not, or may not have been, applied.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProposeError {
-    /// This node does not own the group. Returned before proposing only: the entry is known not to be in the log.
+    /// This node does not own the group. The entry was not appended.
     #[error("this node does not own the group{}", match leader { Some(n) => format!("; node {n} leads it"), None => "; its leader is unknown".to_owned() })]
     NotOwner {
-        /// Who leads, as far as is known.
+        /// The current leader, if known.
         leader: Option<NodeId>,
     },
-    /// The entry was given to the log and may or may not be applied, now or later.
+    /// The entry was submitted to Raft, and may have been applied or may still be.
     #[error("outcome unknown: {why}")]
-    Unknown {
-        /// What happened.
-        why: String,
-    },
-    /// The entry is too large. Known not to be in the log.
+    Unknown { why: String },
+    /// The entry exceeds the size limit and was not appended.
     #[error("the entry has {bytes} bytes, the limit max_entry_bytes is {limit}")]
-    TooLarge {
-        /// Its size.
-        bytes: usize,
-        /// The limit.
-        limit: usize,
-    },
-    /// The group is closed on this node. Known not to be in the log.
+    TooLarge { bytes: usize, limit: usize },
+    /// The group is closed on this node. The entry was not appended.
     #[error("the group is closed on this node: {reason}")]
-    Closed {
-        /// Why.
-        reason: String,
-    },
+    Closed { reason: String },
 }
 
-/// Why a checkpoint was not made. The log keeps what it would have covered, and it is tried again.
+/// A failed checkpoint. The log keeps its entries, and the checkpoint is retried.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CheckpointError {
     /// The history before the cut could not be made durable.
     #[error("history could not be written: {0}")]
     History(String),
-    /// The checkpoint store refused.
     #[error("the checkpoint store failed: {0}")]
     Store(String),
-    /// What was stored cannot be read back.
+    /// The stored checkpoint is corrupt.
     #[error("the checkpoint is damaged: {0}")]
     Damaged(String),
     /// The machine panicked.
@@ -174,8 +123,8 @@ pub enum CheckpointError {
     Closed,
 }
 
-/// What to do about damage: `alone`, when no other node has what is damaged. A member of a group must not lose a part of
-/// what it has acknowledged and go on under its name: the majorities that it was part of would be none any more.
+/// Builds the advice for corrupt data; `alone` is the advice for a single node. A cluster member that has lost acknowledged
+/// entries must not continue under the same ID, because earlier majorities counted on its copy.
 pub(crate) fn todo(alone: &str) -> String {
     format!(
         "on a single node, {alone}; in a cluster, leave the directory as it is, join again with an empty data directory, \

@@ -18,33 +18,17 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The first byte of everything that this version writes.
 pub const FORMAT: u8 = 1;
 
-/// Why stored bytes could not be understood.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FormatError {
-    /// Nothing there.
     #[error("{what} is empty, expected a format byte")]
-    Empty {
-        /// What was being read.
-        what: &'static str,
-    },
+    Empty { what: &'static str },
     /// Written by a version that this one does not know.
     #[error(
         "{what} has format {found}, but this version reads only formats up to {FORMAT}; run a newer version"
     )]
-    Newer {
-        /// What was being read.
-        what: &'static str,
-        /// The format byte found.
-        found: u8,
-    },
-    /// Not what was written.
+    Newer { what: &'static str, found: u8 },
     #[error("{what} cannot be decoded: {why}")]
-    Broken {
-        /// What was being read.
-        what: &'static str,
-        /// Where it went wrong.
-        why: String,
-    },
+    Broken { what: &'static str, why: String },
 }
 
 impl FormatError {
@@ -83,7 +67,6 @@ fn decode<M: Message + Default>(what: &'static str, bytes: &[u8]) -> Result<M, F
     M::decode(body(what, bytes)?).map_err(|e| FormatError::broken(what, e))
 }
 
-/// A log position as a record.
 pub(crate) fn position(id: &LogId) -> LogPosition {
     LogPosition {
         term: id.leader_id.term,
@@ -92,7 +75,6 @@ pub(crate) fn position(id: &LogId) -> LogPosition {
     }
 }
 
-/// The log position of a record.
 pub(crate) fn log_id(at: &LogPosition) -> LogId {
     Position {
         term: at.term,
@@ -129,7 +111,6 @@ fn membership(record: &MembershipRecord) -> Membership {
     Membership::new(voters, members)
 }
 
-/// The stored form of an entry of the log.
 pub fn encode_entry(entry: &Entry) -> Bytes {
     let mut record = LogEntry {
         index: entry.log_id.index,
@@ -148,10 +129,7 @@ pub fn encode_entry(entry: &Entry) -> Bytes {
     encode(&record).into()
 }
 
-/// An entry of the log from its stored form; the body is shared with `bytes`, not copied.
-///
-/// # Errors
-/// A format, or a kind of entry, that this version does not know; bytes that are not an entry.
+/// Decodes a log entry without copying its body. Unknown formats and entry kinds are errors.
 pub fn decode_entry(bytes: &Bytes) -> Result<Entry, FormatError> {
     const WHAT: &str = "a log entry";
     body(WHAT, bytes)?;
@@ -190,14 +168,10 @@ pub fn decode_entry(bytes: &Bytes) -> Result<Entry, FormatError> {
 }
 
 /// The index of a stored entry, without decoding the rest.
-///
-/// # Errors
-/// As [`decode_entry`].
 pub fn entry_index(bytes: &[u8]) -> Result<u64, FormatError> {
     Ok(decode::<IndexOnly>("a log entry", bytes)?.index)
 }
 
-/// A vote as a record.
 pub(crate) fn vote_record(vote: &Vote) -> VoteRecord {
     VoteRecord {
         term: vote.leader_id.term,
@@ -206,7 +180,6 @@ pub(crate) fn vote_record(vote: &Vote) -> VoteRecord {
     }
 }
 
-/// The vote of a record.
 pub(crate) fn vote(record: &VoteRecord) -> Vote {
     let mut vote = Vote::new(record.term, record.node);
     if record.committed {
@@ -215,36 +188,29 @@ pub(crate) fn vote(record: &VoteRecord) -> Vote {
     vote
 }
 
-/// The stored form of a vote.
 pub(crate) fn encode_vote(vote: &Vote) -> Vec<u8> {
     encode(&vote_record(vote))
 }
 
-/// A vote from its stored form.
 pub(crate) fn decode_vote(bytes: &[u8]) -> Result<Vote, FormatError> {
     Ok(vote(&decode("a vote", bytes)?))
 }
 
-/// The stored form of a log position (commit mark, purge mark).
 pub(crate) fn encode_log_id(id: &LogId) -> Vec<u8> {
     encode(&position(id))
 }
 
-/// A log position from its stored form.
 pub(crate) fn decode_log_id(bytes: &[u8]) -> Result<LogId, FormatError> {
     Ok(log_id(&decode::<LogPosition>("a log position", bytes)?))
 }
 
-/// What a replica that was forgotten leaves behind.
+/// The last vote and log position of a deleted replica, kept in case the node rejoins the group.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Left {
-    /// Its last vote.
     pub(crate) vote: Option<Vote>,
-    /// The last entry of its log.
     pub(crate) last: Option<LogId>,
 }
 
-/// The stored form of what a forgotten replica leaves behind.
 pub(crate) fn encode_left(left: &Left) -> Vec<u8> {
     encode(&LeftRecord {
         vote: left.vote.as_ref().map(vote_record),
@@ -252,7 +218,6 @@ pub(crate) fn encode_left(left: &Left) -> Vec<u8> {
     })
 }
 
-/// What a forgotten replica left behind, from its stored form.
 pub(crate) fn decode_left(bytes: &[u8]) -> Result<Left, FormatError> {
     let record: LeftRecord = decode("the record of a deleted replica", bytes)?;
     Ok(Left {
@@ -261,7 +226,7 @@ pub(crate) fn decode_left(bytes: &[u8]) -> Result<Left, FormatError> {
     })
 }
 
-/// What a checkpoint at this state covers.
+/// Builds a checkpoint's cover: its log position and the membership at that position.
 pub(crate) fn cover(group: u64, at: Option<LogId>, stored: &StoredMembership) -> Cover {
     Cover {
         group,
@@ -271,7 +236,7 @@ pub(crate) fn cover(group: u64, at: Option<LogId>, stored: &StoredMembership) ->
     }
 }
 
-/// What a cover, or the manifest around it, says of the log.
+/// Reads the Raft metadata of a cover or manifest.
 pub(crate) trait Covering {
     /// The position covered; `None` before the first entry.
     fn log_id(&self) -> Option<LogId>;
@@ -303,28 +268,20 @@ impl Covering for Manifest {
     }
 }
 
-/// The opaque text of a cover, which a machine's history keeps.
+/// Encodes a cover for the state machine, which stores it with its history as opaque bytes.
 pub fn encode_cover(cover: &Cover) -> Vec<u8> {
     encode(cover)
 }
 
-/// A cover from that text.
-///
-/// # Errors
-/// Bytes that are not one.
 pub fn decode_cover(bytes: &[u8]) -> Result<Cover, FormatError> {
     decode("a checkpoint's position", bytes)
 }
 
-/// The stored form of a manifest.
 pub fn encode_manifest(manifest: &Manifest) -> Vec<u8> {
     encode(manifest)
 }
 
-/// A manifest from its stored form.
-///
-/// # Errors
-/// Bytes that are not one, or one that names no cover or no generation.
+/// Decodes a manifest, which must have a cover and at least one generation.
 pub fn decode_manifest(bytes: &[u8]) -> Result<Manifest, FormatError> {
     const WHAT: &str = "a checkpoint's manifest";
     let manifest: Manifest = decode(WHAT, bytes)?;

@@ -37,29 +37,28 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::Instant;
 
-/// openraft is waited for this long to take note of a checkpoint; if it does not, the log is purged after the next one.
+/// How long to wait for openraft to register a checkpoint. On timeout, purging is left to the next checkpoint.
 const SETTLE_WITHIN: Duration = Duration::from_secs(10);
-/// Leadership that a majority has not confirmed is asked for again this much later.
+/// The delay before retrying a leadership check that reached no majority.
 const CONFIRM_RETRY: Duration = Duration::from_millis(20);
 /// One round of confirming leadership for reads takes at most this long. It may wait for several slow writes.
 const CONFIRM_WITHIN: Duration = Duration::from_secs(5);
-/// A replica that has heard no leader for this long may have missed something.
+/// A replica counts as stale after this long without contact from a leader.
 const SILENCE: Duration = Duration::from_secs(2);
-/// Closing waits this long for openraft's tasks to let go of the files.
+/// How long `close` waits for openraft's tasks to release the files.
 const LET_GO_WITHIN: Duration = Duration::from_secs(5);
 
 /// An entry that was applied on this node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Proposed {
-    /// Where it is in the log.
     pub at: Position,
-    /// What the machine answered; empty for barriers and no-ops.
+    /// The state machine's reply. Empty for barriers and no-ops.
     pub reply: Bytes,
 }
 
 type ReadAnswer = oneshot::Sender<Result<Position, ProposeError>>;
 
-/// Reads that wait; one round of confirmation answers all that came before it began.
+/// Pending reads. One leadership check serves all reads that arrived before it started.
 #[derive(Default)]
 struct Reads {
     waiting: Vec<ReadAnswer>,
@@ -69,14 +68,14 @@ struct Reads {
 impl Reads {
     fn add(&mut self, reader: ReadAnswer) {
         if self.waiting.len() == self.waiting.capacity() {
-            // Before more room is made: a confirmation may take longer than its readers wait.
+            // Drop the readers that have timed out before growing the vector.
             self.waiting.retain(|reader| !reader.is_closed());
         }
         self.waiting.push(reader);
     }
 }
 
-/// Counts a proposal while it lives.
+/// Counts a proposal as in flight until it is dropped.
 struct Proposing<'a>(&'a watch::Sender<usize>);
 
 impl Proposing<'_> {
@@ -95,14 +94,13 @@ impl Drop for Proposing<'_> {
 pub(crate) enum Request {
     /// Make a checkpoint if one is due.
     Due(GroupId),
-    /// Make one now, and report it.
+    /// Make a checkpoint now, and report the result.
     Now(
         GroupId,
         oneshot::Sender<Result<Option<Position>, CheckpointError>>,
     ),
 }
 
-/// What a group needs of its host.
 pub(crate) struct GroupSettings {
     pub node: NodeId,
     pub assessment: Arc<Mutex<Assessment>>,
@@ -129,30 +127,30 @@ pub(crate) struct GroupInner {
     settings: GroupSettings,
     opened: Opened,
     closing: AtomicBool,
-    /// The log is being purged behind a checkpoint.
+    /// The entries covered by a checkpoint are being purged.
     purging: AtomicBool,
     transport: Arc<dyn Transport>,
-    /// To whom the leadership is being transferred: nothing new is proposed meanwhile.
+    /// The target of a leadership transfer in progress. New proposals are rejected while this is set.
     transferring: watch::Sender<Option<NodeId>>,
-    /// How many proposals have been let through and have not ended.
+    /// The number of proposals in flight.
     proposing: watch::Sender<usize>,
-    /// How many reasons there are not to stand for election.
+    /// The number of guards that prevent this replica from standing for election.
     held_back: AtomicUsize,
-    /// Whether it stands for election.
+    /// Whether this replica may stand for election.
     campaigns: Mutex<bool>,
-    /// It has restarted, and does not know yet whether there is a leader.
+    /// This replica has restarted and is waiting to hear from an existing leader.
     is_listening: AtomicBool,
     contact: SharedContact,
     /// When this node last became leader.
     led_since: Mutex<Instant>,
-    /// When the leader last sent something that this node took.
+    /// When this replica last accepted a request from the leader.
     heard: Mutex<Option<Instant>>,
-    /// What was committed when this replica heard a leader again after a silence.
+    /// The commit index when contact with a leader resumed. The replica is stale until it has applied this index.
     missed: AtomicU64,
     yielding: yielding::Yielding,
 }
 
-/// A group that is open on this node. Clones are the same group.
+/// A shared handle to a group that is open on this node.
 #[derive(Clone)]
 pub struct Group {
     inner: Arc<GroupInner>,
@@ -221,23 +219,22 @@ impl Group {
         Group { inner }
     }
 
-    /// Which group.
     pub fn id(&self) -> GroupId {
         self.inner.id
     }
 
-    /// What this node is to the group, now and whenever it changes.
+    /// Watches this node's role in the group.
     pub fn role(&self) -> watch::Receiver<Role> {
         self.inner.role.subscribe()
     }
 
-    /// The last entry applied on this node, now and whenever it changes.
+    /// Watches the position of the last entry applied on this node.
     pub fn applied(&self) -> watch::Receiver<Option<Position>> {
         self.inner.replica.applied().subscribe()
     }
 
-    /// How old what this replica shows may be: of a leader, the time since a majority last answered it; of any other, the
-    /// time since its leader last sent it something. `None`: it has heard of no leader since it was opened.
+    /// How stale this replica may be: the time since a leader last heard from a majority, or a follower from its leader.
+    /// `None` if there has been no such contact since the group was opened.
     pub fn age(&self) -> Option<Duration> {
         if self.inner.raft.metrics().borrow().state == openraft::ServerState::Leader {
             return self.inner.unconfirmed_for();
@@ -245,7 +242,7 @@ impl Group {
         self.inner.heard.lock().map(|heard| heard.elapsed())
     }
 
-    /// Whether this replica hears a leader, or a majority, and has applied what was committed while it did not.
+    /// Whether this replica is in contact with its leader (or, as leader, a majority) and has caught up after any outage.
     pub fn is_current(&self) -> bool {
         let applied = self
             .inner
@@ -263,28 +260,29 @@ impl Group {
         *self.inner.campaigns.lock()
     }
 
-    /// From where the replica had its state when it was opened.
+    /// How the replica recovered its state when it was opened.
     pub fn opened(&self) -> &Opened {
         &self.inner.opened
     }
 
-    /// Proposes an entry and waits until it is applied here. Only the owner may.
+    /// Proposes an entry and waits until it is applied locally. Only the owner may propose.
     ///
     /// Entries are ordered by when these futures are first polled.
     ///
     /// # Errors
-    /// `NotOwner`, `TooLarge`, `Closed`: known not to be in the log. `Unknown`: everything else, a passed `deadline` included.
+    /// `NotOwner`, `TooLarge` and `Closed` guarantee that the entry was not appended. Any other failure, including a missed
+    /// `deadline`, is `Unknown`.
     pub async fn propose(
         &self,
         kind: EntryKind,
         body: Bytes,
         deadline: Instant,
     ) -> Result<Proposed, ProposeError> {
-        // openraft 0.9 waits until one entry is on disk before it appends the next, so only groups share an fsync. The rate of one
-        // group is that of the disk, times what its callers put into an entry.
+        // openraft 0.9 syncs each entry before it appends the next, so only different groups share an fsync. A group's
+        // throughput is the disk's sync rate times the work that callers batch into an entry.
         let inner = &*self.inner;
-        // Counted before it is asked whether the leadership is being transferred: a transfer waits for what was let
-        // through, or it would be cut off with the log of the leader that was.
+        // Count the proposal before checking for a transfer. A transfer must wait for every admitted proposal, which could
+        // otherwise be truncated from the old leader's log.
         let _proposing = Proposing::begin(&inner.proposing);
         inner.must_own()?;
         let limit = inner.settings.max_entry_bytes;
@@ -341,19 +339,18 @@ impl Group {
         }
     }
 
-    /// Asks for a checkpoint of everything applied; answers what it covers.
+    /// Requests a checkpoint of all applied entries. The receiver yields the position that it covers.
     pub fn checkpoint_now(&self) -> oneshot::Receiver<Result<Option<Position>, CheckpointError>> {
         let (tx, rx) = oneshot::channel();
         if let Err(refused) = self.inner.requests.send(Request::Now(self.inner.id, tx))
             && let Request::Now(_, tx) = refused.0
         {
-            // The receiver may be gone; then nobody needs the answer.
+            // The caller may have stopped waiting.
             drop(tx.send(Err(CheckpointError::Closed)));
         }
         rx
     }
 
-    /// Figures of this group.
     pub fn figures(&self) -> GroupFigures {
         let replica = self.inner.replica.figures();
         GroupFigures {
@@ -372,8 +369,8 @@ impl Group {
         }
     }
 
-    /// Stops taking part. What is applied stays; the log and the checkpoints are kept. Must not be called while another
-    /// call on this group is under way, or it waits for that one for some seconds.
+    /// Stops the replica, keeping its applied state, log and checkpoints. Avoid calling this while another call on the
+    /// group is in progress, because it then waits for up to several seconds.
     pub async fn close(&self) {
         self.inner.closing.store(true, Ordering::Release);
         self.inner.replica.end();
@@ -381,8 +378,7 @@ impl Group {
             tracing::warn!(group = %self.inner.id, %error, "a group did not shut down cleanly");
         }
         self.closed().await;
-        // openraft's tasks let go of the log and the replica a moment after they have ended; until then the files are in
-        // use. They say nothing when they do, so it is looked for.
+        // openraft's tasks release the log and the replica shortly after shutdown. They send no notification, so poll.
         let until = Instant::now() + LET_GO_WITHIN;
         while (Arc::strong_count(&self.inner.replica) > 1 || !self.inner.log.is_let_go())
             && Instant::now() < until
@@ -401,7 +397,7 @@ impl Group {
         );
     }
 
-    /// Of a closed group: what still uses it in this process; `None` when nothing does.
+    /// Returns the reason why a closed group is still in use, if it is.
     pub(crate) fn in_use(&self) -> Option<&'static str> {
         if Arc::strong_count(&self.inner.replica) > 1 || !self.inner.log.is_let_go() {
             return Some("its tasks are still running");
@@ -421,15 +417,14 @@ impl Group {
         &self.inner.asked
     }
 
-    /// Makes a checkpoint, tells openraft of it, and purges the log that it covers, but for `keep` bytes for slow
-    /// followers.
+    /// Writes a checkpoint and purges the entries that it covers, except for `keep` bytes for slow followers.
     pub(crate) async fn checkpoint(&self, keep: u64) -> Result<Option<Position>, CheckpointError> {
         let covered = self.inner.replica.checkpoint().await?;
         if let Some(covered) = covered
             && !self.inner.purging.swap(true, Ordering::AcqRel)
         {
-            // Beside, not before the next checkpoint: openraft takes note of this one between two batches of applying,
-            // and applying may be waiting for the next one.
+            // Purge in the background to avoid a deadlock: openraft registers the checkpoint between two applied batches,
+            // and the current batch may be waiting for the next checkpoint.
             let inner = self.inner.clone();
             tokio::spawn(async move {
                 inner.purge(covered, keep).await;
@@ -476,12 +471,12 @@ impl GroupInner {
         if self.log.purged().is_some_and(|purged| purged.index >= upto) || (upto == 0 && keep > 0) {
             return;
         }
-        // openraft purges only what a snapshot that it knows of covers.
+        // openraft only purges entries that are covered by a snapshot it has registered.
         let known = async {
             let mut metrics = self.raft.metrics();
             let mut asked = false;
             while metrics.borrow_and_update().snapshot < Some(covered) {
-                // Asked once: metrics change for many reasons, and each further request would make a checkpoint more.
+                // Trigger only once. The metrics change for many reasons, and each trigger would write another checkpoint.
                 if !asked && self.replica.reported() < Some(covered) {
                     asked = true;
                     self.raft
@@ -500,7 +495,7 @@ impl GroupInner {
         };
         match tokio::time::timeout(SETTLE_WITHIN, known).await {
             Ok(Ok(())) => {}
-            // A group that is closing purges when it is open again.
+            // The log will be purged after the group is reopened.
             Ok(Err(_)) if self.closing.load(Ordering::Acquire) => {}
             Ok(Err(why)) => tracing::warn!(group = %self.id, %why, "the log was not purged"),
             Err(_) => {
@@ -528,7 +523,7 @@ impl GroupInner {
             }
         };
         let id = confirmed.ok_or_else(|| unknown("the group has no entries yet".to_owned()))?;
-        // openraft's own note of what is applied may run ahead of what readers see; wait for the latter.
+        // openraft's applied index can run ahead of the state that readers see, so wait for the replica's own.
         let mut applied = self.replica.applied().subscribe();
         let seen = applied
             .wait_for(|at| at.is_some_and(|at| at.index >= id.index))
@@ -555,7 +550,7 @@ async fn confirm_reads(inner: Arc<GroupInner>) {
             })
         });
         for reader in waiting {
-            // A reader whose deadline has passed is gone.
+            // The reader may have timed out.
             drop(reader.send(answer.clone()));
         }
     }

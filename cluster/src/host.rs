@@ -33,41 +33,40 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 
-/// What is around an entry in a frame, generously.
+/// An upper bound on the bytes that a frame adds to an entry.
 const FRAME_OVERHEAD: usize = 4096;
 
-/// Settings of a host. Sizes in bytes.
+/// A host's settings. Sizes are in bytes.
 #[derive(Debug, Clone)]
 pub struct HostConfig {
-    /// The data folder; `log/` and `checkpoints/` are made in it.
+    /// The data directory, which contains `log/` and `checkpoints/`.
     pub dir: PathBuf,
     /// This node.
     pub node: NodeId,
-    /// A group's checkpoint starts after this much log; applying waits at twice as much. 64 MiB.
+    /// The log growth that triggers a group's checkpoint. At twice this amount, the group stops applying entries.
     pub checkpoint_log_bytes: u64,
-    /// A group's checkpoint starts when this much history waits; applying waits at twice as much. 32 MiB.
+    /// The buffered history that triggers a group's checkpoint. At twice this amount, the group stops applying entries.
     pub checkpoint_waiting_bytes: u64,
-    /// A group's checkpoint is due this long after the last, if anything was applied since. Groups that are due together
-    /// take turns, which delays none by more than as long again. 60 s.
+    /// The interval between checkpoints of a group that has changed. Groups that are due together are staggered by up to
+    /// one more interval.
     pub checkpoint_every: Duration,
-    /// The sum of log over all groups that a restart may have to replay; above it, the group with the most is
-    /// checkpointed. 256 MiB.
+    /// The limit on the log that a restart would replay, over all groups. Above it, the group with the most is
+    /// checkpointed.
     pub replay_bytes: u64,
-    /// Log kept for slow followers, per group, behind a checkpoint; less where many groups share the log. 64 MiB.
+    /// How much checkpointed log each group keeps for slow followers. Reduced when many groups share the log.
     pub keep_log_bytes: u64,
-    /// The same in a group of one voter, where nobody can be slow. 0.
+    /// Replaces `keep_log_bytes` in a group with a single voter.
     pub keep_log_bytes_alone: u64,
-    /// Recent entries kept in memory, per group. 1 MiB.
+    /// The size of each group's cache of recent entries.
     pub log_cache_bytes: usize,
-    /// The largest body of an entry. 16 MiB.
+    /// The maximum size of an entry's body.
     pub max_entry_bytes: usize,
-    /// The log's files.
     pub log_files: LogFiles,
-    /// How often old log files are freed. 10 s.
+    /// How often old log files are deleted.
     pub purge_every: Duration,
-    /// sled's cache: checkpoints are written and read in order, so little of it helps. 1 MiB.
+    /// The size of sled's cache. Checkpoints are accessed sequentially, so a small cache is enough.
     pub checkpoint_cache_bytes: u64,
-    /// How fast a snapshot is given to another node, in bytes a second. 64 MiB.
+    /// The rate limit for sending each snapshot.
     pub snapshot_bytes_per_second: u64,
 }
 
@@ -108,7 +107,7 @@ impl HostConfig {
                 return bad(name, "found 0, expected at least 1 byte".to_owned());
             }
         }
-        // Far below what one write of the log may carry.
+        // This limit is well below the maximum size of one log write.
         if self.max_entry_bytes == 0 || self.max_entry_bytes > 32 << 20 {
             return bad(
                 "max_entry_bytes",
@@ -141,19 +140,16 @@ impl HostConfig {
     }
 }
 
-/// What opening the folders of a host brought to light.
+/// The damage that was found and handled while opening a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct OpenReport {
-    /// Torn ends of log files that were cut.
+    /// Torn writes that were truncated from the log.
     pub torn: Vec<TornTail>,
     /// Checkpoints that could not be used.
     pub set_aside: Option<SetAside>,
 }
 
-/// The real log on a given file system, for faults that only a file system can have.
-///
-/// # Errors
-/// As [`Host::open`].
+/// Opens the production log on the given file system, which lets tests inject I/O faults.
 pub fn open_log<F: FileSystem + 'static>(
     cfg: &HostConfig,
     system: Arc<F>,
@@ -162,10 +158,7 @@ pub fn open_log<F: FileSystem + 'static>(
     Ok((Arc::new(log), torn))
 }
 
-/// The real checkpoint store.
-///
-/// # Errors
-/// As [`Host::open`].
+/// Opens the production checkpoint store.
 pub fn open_checkpoints(
     cfg: &HostConfig,
 ) -> Result<
@@ -186,19 +179,19 @@ struct Shared {
     stats: Arc<LogStats>,
     failed: watch::Sender<Option<Failure>>,
     groups: Mutex<BTreeMap<GroupId, Group>>,
-    /// Groups that are being opened, closed or forgotten, so that only one of that is done with each at once.
+    /// Groups that are being opened, closed or deleted. Only one of these operations runs on a group at a time.
     opening: Mutex<BTreeSet<GroupId>>,
     requests: mpsc::UnboundedSender<Request>,
     purge: Arc<PurgeSignal>,
-    /// Held while old log files are freed, and while a group is taken out of the log: rewriting what is being deleted
-    /// would mix its old entries with those of its next life.
+    /// Serialises purging log files with deleting a group. Rewriting a group's entries during its deletion could mix them
+    /// with those of a later replica.
     freeing: tokio::sync::Mutex<()>,
     transport: Arc<dyn Transport>,
     assessment: Arc<Mutex<Assessment>>,
     fitness: watch::Sender<Fitness>,
 }
 
-/// A group that is being opened, closed or forgotten, until this is dropped.
+/// The exclusive right to open, close or delete a group.
 struct Opening {
     shared: Arc<Shared>,
     id: GroupId,
@@ -220,12 +213,12 @@ impl Drop for Opening {
     }
 }
 
-/// What one node has once for all its groups. Dropped without [`Host::close`], it ends as if the process had been killed:
-/// nothing more is written. Its groups find that out at their next write, and hold the files until the runtime ends.
+/// The resources shared by a node's groups. Dropping it without [`Host::close`] acts like a crash: nothing more is written.
+/// Its groups fail at their next write, and keep the files open until the runtime stops.
 pub struct Host {
     shared: Arc<Shared>,
     report: OpenReport,
-    /// Frees old log files; `None` in a world, or once it has ended.
+    /// The thread that deletes old log files. `None` in simulations and after it has stopped.
     purging: Mutex<Option<JoinHandle<()>>>,
     _writer: WriterGuard,
 }
@@ -242,26 +235,23 @@ impl std::fmt::Debug for Host {
 impl Drop for Host {
     fn drop(&mut self) {
         if let Some(thread) = self.stop_purging() {
-            // It catches the store's panics, so joining can only find it ended.
+            // The thread catches the store's panics, so joining cannot fail.
             drop(thread.join());
         }
     }
 }
 
 impl Host {
-    /// Opens the log and the checkpoints in `cfg.dir`, made if they are not there. Must be called within a tokio runtime.
+    /// Opens or creates the log and the checkpoints in `cfg.dir`. Must be called within a tokio runtime.
     ///
     /// # Errors
-    /// In use by another process; a damaged log (nothing is changed then); refused by the file system; settings that
-    /// make no sense.
+    /// The directory is locked, the settings are invalid, an I/O error occurs, or the log is corrupt. A corrupt log is left
+    /// unchanged.
     pub async fn open(cfg: HostConfig) -> Result<Host, OpenError> {
         Host::open_among(cfg, Arc::new(Unconnected)).await
     }
 
-    /// The same, among the nodes that `transport` reaches. Other nodes' questions are answered from now on.
-    ///
-    /// # Errors
-    /// As [`Host::open`].
+    /// Like [`Host::open`], and starts serving other nodes over `transport`.
     pub async fn open_among(
         cfg: HostConfig,
         transport: Arc<dyn Transport>,
@@ -292,18 +282,12 @@ impl Host {
         Ok(host)
     }
 
-    /// Opens in any environment; the folder that `cfg` names is ignored.
-    ///
-    /// # Errors
-    /// Settings that make no sense; no thread to be had.
+    /// Opens a host on the storage in `env`, ignoring `cfg.dir`.
     pub async fn open_with(cfg: HostConfig, env: Env) -> Result<Host, OpenError> {
         Host::open_with_among(cfg, env, Arc::new(Unconnected)).await
     }
 
-    /// The same, among the nodes that `transport` reaches.
-    ///
-    /// # Errors
-    /// As [`Host::open_with`].
+    /// Like [`Host::open_with`], and starts serving other nodes over `transport`.
     pub async fn open_with_among(
         cfg: HostConfig,
         env: Env,
@@ -351,7 +335,6 @@ impl Host {
         })
     }
 
-    /// What opening brought to light.
     pub fn report(&self) -> &OpenReport {
         &self.report
     }
@@ -361,17 +344,17 @@ impl Host {
         self.shared.groups.lock().get(&id).cloned()
     }
 
-    /// Every group of which the log has anything.
+    /// Every group that has data in the log.
     pub fn stored_groups(&self) -> Vec<GroupId> {
         self.shared.env.log.groups()
     }
 
-    /// Why the host has stopped, once a write or fsync has failed: the node must end then.
+    /// Watches for a failed write or fsync, after which the node must exit.
     pub fn failed(&self) -> watch::Receiver<Option<Failure>> {
         self.shared.failed.subscribe()
     }
 
-    /// Ends the thread that frees old log files. Answers it if it can be waited for: after a failed fsync it may hang.
+    /// Tells the purge thread to stop, and returns it if it is safe to join. After a failed fsync, it may hang.
     fn stop_purging(&self) -> Option<JoinHandle<()>> {
         *self.shared.purge.ended.lock() = true;
         self.shared.purge.changed.notify_all();
@@ -384,7 +367,6 @@ impl Host {
         self.shared.transport.clone()
     }
 
-    /// Figures, now.
     pub fn stats(&self) -> HostStats {
         let groups: Vec<Group> = self.shared.groups.lock().values().cloned().collect();
         let mut log = self.shared.stats.read();
@@ -396,14 +378,14 @@ impl Host {
         }
     }
 
-    /// Closes all groups, writes what is queued, and lets go of the files. No checkpoint is made.
+    /// Closes all groups, flushes queued writes and releases the files. Does not write a checkpoint.
     pub async fn close(&self) {
         self.shared.transport.stop();
         let groups = std::mem::take(&mut *self.shared.groups.lock());
         futures::future::join_all(groups.values().map(Group::close)).await;
         drop(groups);
         if let Some(thread) = self.stop_purging() {
-            // As in `drop`; but rewriting may take a moment, and this is not a thread to block.
+            // The thread may be in the middle of a rewrite, so don't block the runtime on it.
             drop(tokio::task::spawn_blocking(|| thread.join()).await);
         }
         self.shared.writer.close().await;
@@ -424,8 +406,8 @@ impl Shared {
         self.groups.lock().get(&id).cloned()
     }
 
-    /// What each group keeps for slow followers. All of them together keep half of what the log may take, or it could
-    /// never shrink to that, and old entries would be written again and again.
+    /// How much log each group keeps for slow followers. The total is capped at half the purge threshold. Otherwise the log
+    /// could never shrink below it, and old entries would be rewritten endlessly.
     fn keep_log_bytes(&self) -> u64 {
         let groups = self.groups.lock().len().max(1) as u64;
         let share = self.cfg.log_files.purge_bytes / 2 / groups;
@@ -465,7 +447,7 @@ impl Shared {
         if let Some((_, group)) = largest
             && sum > self.cfg.replay_bytes
         {
-            // Asked as due by time: it is not by its own size.
+            // Force the checkpoint, because the group may be below its own threshold.
             self.ask_now(group);
         }
     }

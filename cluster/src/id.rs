@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// A node of the cluster. Given once, never reused after its disk was wiped.
+/// Identifies a node. An ID is never reused, even after the node's disk is wiped.
 pub type NodeId = u64;
 
 /// A slice of the key space.

@@ -10,53 +10,27 @@ pub const MAX_SHARDS: usize = 32_768;
 /// The most voters that a shard can have.
 pub const MAX_VOTERS: usize = 7;
 
-/// Why a layout cannot be.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LayoutError {
-    /// A wrong number of shards.
     #[error("a layout of {found} shards, expected a power of two, 1 to {MAX_SHARDS}")]
-    Shards {
-        /// The number found.
-        found: usize,
-    },
-    /// A wrong number of voters.
+    Shards { found: usize },
     #[error("{shard} has {found} voters, expected 1 to {MAX_VOTERS}")]
-    Voters {
-        /// Where.
-        shard: ShardId,
-        /// The number found.
-        found: usize,
-    },
-    /// A node that votes twice.
+    Voters { shard: ShardId, found: usize },
+    /// A node is listed twice among a shard's voters.
     #[error("{shard} names node {node} twice, expected each voter once")]
-    Twice {
-        /// Where.
-        shard: ShardId,
-        /// Who.
-        node: NodeId,
-    },
-    /// A layout that does not follow the one that it should replace.
+    Twice { shard: ShardId, node: NodeId },
+    /// The new version is not the current version plus one.
     #[error("layout version {found} cannot follow version {current}, expected {}", current + 1)]
-    Version {
-        /// The version found.
-        found: u64,
-        /// The version that counts.
-        current: u64,
-    },
-    /// Another number of shards than before.
+    Version { found: u64, current: u64 },
+    /// The number of shards has changed.
     #[error(
         "a layout of {found} shards cannot follow one of {current}, because the number of shards is fixed"
     )]
-    Resized {
-        /// The number found.
-        found: usize,
-        /// The number that counts.
-        current: usize,
-    },
+    Resized { found: usize, current: usize },
 }
 
-/// Shard to voters, the preferred owner first. Whatever layout there is, it holds its invariants: a power of two of
-/// shards, each with one to [`MAX_VOTERS`] different voters.
+/// Each shard's voters, with the preferred owner first. The number of shards is always a power of two, and each has between
+/// one and [`MAX_VOTERS`] distinct voters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Layout {
     version: u64,
@@ -64,10 +38,7 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// A layout; for a first one, version 1.
-    ///
-    /// # Errors
-    /// What keeps it from being one.
+    /// Validates and creates a layout. Versions start at 1.
     pub fn new(version: u64, shards: Vec<Vec<NodeId>>) -> Result<Layout, LayoutError> {
         if !shards.len().is_power_of_two() || shards.len() > MAX_SHARDS {
             return Err(LayoutError::Shards {
@@ -98,12 +69,9 @@ impl Layout {
         Layout::new(1, vec![vec![node]; usize::from(shards)])
     }
 
-    /// The layout that may replace this one: the next version, the same shards. The voters of a shard may all be others:
-    /// a group is led there by adding them as learners, catching up and a joint majority of old and new, so that no step
-    /// loses what a majority had.
-    ///
-    /// # Errors
-    /// What keeps it from following.
+    /// Creates this layout's successor, which must have the next version and the same number of shards. All of a shard's
+    /// voters may change at once: the new ones catch up as learners and take over by joint consensus, so no committed entry
+    /// is lost.
     pub fn follow(&self, version: u64, shards: Vec<Vec<NodeId>>) -> Result<Layout, LayoutError> {
         if version != self.version + 1 {
             return Err(LayoutError::Version {
@@ -120,18 +88,17 @@ impl Layout {
         Layout::new(version, shards)
     }
 
-    /// Its version, rising by one with each change.
+    /// Increases by one with each change.
     pub fn version(&self) -> u64 {
         self.version
     }
 
-    /// The number of shards.
     pub fn shards(&self) -> u16 {
         // At most MAX_SHARDS, which fits.
         self.shards.len() as u16
     }
 
-    /// The voters of a shard, the preferred owner first; none for a shard that there is not.
+    /// A shard's voters, with the preferred owner first. Empty for an unknown shard.
     pub fn voters(&self, shard: ShardId) -> &[NodeId] {
         self.shards
             .get(usize::from(shard.0))
@@ -143,7 +110,7 @@ impl Layout {
         self.voters(shard).first().copied()
     }
 
-    /// The shards that a node votes for.
+    /// The shards in which `node` is a voter.
     pub fn shards_of(&self, node: NodeId) -> impl Iterator<Item = ShardId> + '_ {
         self.shards
             .iter()
@@ -152,7 +119,7 @@ impl Layout {
             .map(|(_, n)| ShardId(n))
     }
 
-    /// Every node that votes for any shard.
+    /// Every node that is a voter in at least one shard.
     pub fn nodes(&self) -> BTreeSet<NodeId> {
         self.shards.iter().flatten().copied().collect()
     }

@@ -13,68 +13,55 @@ use crate::id::GroupId;
 use bytes::Bytes;
 use std::fmt;
 
-/// What a log keeps beside the entries of a group.
+/// The key of a mark: a metadata value that is stored with a group's entries.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(u8)]
 pub enum MetaKey {
-    /// For whom the node voted.
+    /// This node's latest vote.
     Vote = b'v',
-    /// Up to where entries are known committed; may lag.
+    /// The last entry known to be committed. It may lag behind the actual commit index.
     Committed = b'c',
     /// The last entry that was purged.
     Purged = b'p',
-    /// The first index that no longer counts although the store still has it: set by a truncation, cleared by the next append.
+    /// The first truncated index. Stored entries from there on are ignored until the next append clears this mark.
     End = b'e',
-    /// Set while the group is being forgotten: nothing of it may be opened any more.
+    /// Set while the group is being deleted, to prevent it from being opened.
     Forgetting = b'f',
-    /// What the forgotten replica leaves behind: outlives [`Op::Clean`], and names no group in [`LogStore::groups`].
+    /// A deleted replica's tombstone. It survives [`Op::Clean`], and [`LogStore::groups`] ignores it.
     Left = b'l',
 }
 
-/// One change of the log.
+/// A change to the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Op {
-    /// Entries `first`, `first + 1`, …; what the store had from `first` on is dropped.
+    /// Appends entries at index `first`, replacing all existing entries from that index on.
     Append {
-        /// The group.
         group: GroupId,
-        /// The index of the first of them.
         first: u64,
-        /// The entries, as [`crate::format::encode_entry`] makes them. Never empty.
+        /// Encoded by [`crate::format::encode_entry`]. Never empty.
         entries: Vec<Bytes>,
     },
-    /// Sets a mark.
     Put {
-        /// The group.
         group: GroupId,
-        /// Which mark.
         key: MetaKey,
-        /// Its value.
         value: Vec<u8>,
     },
-    /// Removes a mark.
     Delete {
-        /// The group.
         group: GroupId,
-        /// Which mark.
         key: MetaKey,
     },
     /// Drops the entries before `before`.
     Compact {
-        /// The group.
         group: GroupId,
-        /// The first index that stays.
         before: u64,
     },
     /// Drops all entries and marks of the group but [`MetaKey::Left`].
     Clean {
-        /// The group.
         group: GroupId,
     },
 }
 
 impl Op {
-    /// Bytes of the entries that it carries.
     pub(crate) fn entry_bytes(&self) -> usize {
         match self {
             Op::Append { entries, .. } => entries.iter().map(Bytes::len).sum(),
@@ -83,10 +70,8 @@ impl Op {
     }
 }
 
-/// Why the store failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoreError {
-    /// What was being done and what was found, with the operating system's words.
     pub what: String,
     /// Whether stored bytes failed their checksum, as opposed to a file system error.
     pub damaged: bool,
@@ -102,25 +87,25 @@ impl std::error::Error for StoreError {}
 
 /// A log for many groups.
 ///
-/// `write` has one caller at a time; the other methods may be called beside it.
+/// Calls to `write` are serialised, but the other methods may run concurrently with it.
 pub trait LogStore: Send + Sync + 'static {
-    /// Applies `ops` in order, all or (after a crash) none of them; on return they are durable.
+    /// Applies `ops` in order, atomically and durably.
     ///
-    /// Every write is synced before the next begins, so that a crash can tear the last record only: a bad record with
-    /// good ones behind it is damage, and is not mistaken for a torn write.
+    /// Each write is synced before the next starts, so a crash can tear only the last record. A bad record followed by good
+    /// ones is therefore corruption.
     ///
     /// # Errors
-    /// Any error means that it is unknown what the disk holds: the caller stops writing for good.
+    /// After any error the disk's contents are unknown, so the caller must never write again.
     fn write(&self, ops: &[Op]) -> Result<(), StoreError>;
 
     /// Called after a write, just before its callers are notified. A simulated disk may lose a write in a
     /// crash until then; a real one has nothing to do.
     fn settle(&self) {}
 
-    /// The entries `from..to`, at least one of them, at most about `max_bytes`.
+    /// Reads a non-empty prefix of the entries `from..to`, up to about `max_bytes`.
     ///
     /// # Errors
-    /// The entries are not there, or their bytes are damaged.
+    /// The entries are missing or corrupt.
     fn read(
         &self,
         group: GroupId,
@@ -132,13 +117,12 @@ pub trait LogStore: Send + Sync + 'static {
     /// First and last index that the store has for `group`.
     fn bounds(&self, group: GroupId) -> Option<(u64, u64)>;
 
-    /// A mark of `group`.
     fn meta(&self, group: GroupId, key: MetaKey) -> Option<Vec<u8>>;
 
-    /// Every group of which something is stored, except that it was left.
+    /// Every group that has stored data other than a tombstone.
     fn groups(&self) -> Vec<GroupId>;
 
-    /// Frees what is no longer needed, and names the groups that should be checkpointed so that more can be freed.
+    /// Deletes obsolete files, and returns the groups that need a checkpoint before more can be deleted.
     ///
     /// # Errors
     /// As for `write`.
@@ -155,6 +139,6 @@ pub trait LogStore: Send + Sync + 'static {
     /// Bytes that the log takes on disk.
     fn used_bytes(&self) -> u64;
 
-    /// Where the log is, for messages.
+    /// The log's location, for error messages.
     fn place(&self) -> String;
 }

@@ -5,19 +5,19 @@
 use crate::id::Position;
 use bytes::Bytes;
 
-/// What an entry of the log is for. The numbers are stored and never change; 6 to 15 are kept free.
+/// The type of a log entry. The numbers are stored and must never change; 6 to 15 are reserved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 #[repr(u8)]
 pub enum EntryKind {
-    /// Decisions of customers. Given to the machine.
+    /// Decisions about customers. Applied by the state machine.
     Decisions = 1,
-    /// The mark by which a leader becomes owner. Handled by this crate.
+    /// Makes a leader the owner once it is applied. Handled by this crate.
     Barrier = 2,
-    /// The catalog's position from which later decisions of a shard count. Given to the machine.
+    /// Sets the catalog position for the shard's later decisions. Applied by the state machine.
     CatalogAt = 3,
-    /// Every replica hashes its state here. Given to the machine.
+    /// Makes every replica hash its state. Applied by the state machine.
     Verify = 4,
-    /// Nothing. Handled by this crate.
+    /// Has no effect. Handled by this crate.
     NoOp = 5,
 }
 
@@ -38,27 +38,24 @@ impl EntryKind {
 /// An entry as [`Machine::apply`] takes it.
 #[derive(Debug, Clone)]
 pub struct MachineEntry {
-    /// Where it is in the log.
     pub at: Position,
-    /// What it is for.
     pub kind: EntryKind,
-    /// What was proposed.
     pub body: Bytes,
 }
 
 /// The replicated state machine of one group.
 ///
-/// All methods may block for as long as memory work takes; none may wait for the network.
+/// Methods may block on in-memory work, but must not wait for the network.
 pub trait Machine: Send + Sync + 'static {
-    /// Takes one committed entry, in log order, one caller at a time, and answers the bytes for its proposer.
+    /// Applies a committed entry and returns the reply for its proposer. Calls are serialised, in log order.
     ///
-    /// Total: an entry that cannot be understood is the machine's to record. A panic stops this replica only:
-    /// the group closes with the panic's text as its reason, the other groups go on.
+    /// This cannot fail, so the machine must record an invalid entry itself. A panic closes only this replica, with the
+    /// panic message as the reason.
     fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes;
 
-    /// A cut of the state at `at`, called between two entries; it must be quick (it holds up `apply`).
+    /// Captures the state at `at` for a checkpoint. It runs between two entries and blocks `apply`, so it must be quick.
     ///
-    /// `full`: everything. Otherwise what changed since the last cut whose `done` was given `true`.
+    /// Unless `full` is set, the cut holds only the changes since the last successful one (see [`Cut::done`]).
     fn cut(&self, at: Position, full: bool) -> Box<dyn Cut>;
 
     /// Whether the next cut must be full, because earlier ones hold data that must not be kept or sent to other nodes.
@@ -71,38 +68,30 @@ pub trait Machine: Send + Sync + 'static {
         1
     }
 
-    /// Bytes of history that wait in memory for a checkpoint.
+    /// The size of the history that is buffered in memory until the next checkpoint.
     fn waiting_bytes(&self) -> u64;
 
-    /// The group has been quiet for a while after a load: memory may be given back. The state stays the same.
+    /// Lets the machine release memory once the group has become idle. The state must not change.
     fn rest(&self) {}
 
-    /// Forgets everything; a restore, a rebuild, or a replay from the first entry follows.
+    /// Clears the state before a restore, a rebuild or a replay of the whole log.
     fn restore_begin(&self);
 
-    /// One chunk of a checkpoint, exactly as a cut gave it: base first, then deltas in order.
-    ///
-    /// # Errors
-    /// A text that says what is wrong with the chunk; the checkpoint then counts as damaged.
+    /// Restores one chunk. The base's chunks come first, then each delta's. An error marks the checkpoint as damaged.
     fn restore_chunk(&self, chunk: &[u8]) -> Result<(), String>;
 
-    /// All chunks of a checkpoint at `at` were given; `None` when there is none and a replay from the first entry follows.
-    ///
-    /// # Errors
-    /// A text that says what does not fit together; the checkpoint then counts as damaged.
+    /// Finishes restoring the checkpoint at `at`. `None` means that there is no checkpoint and the whole log will be
+    /// replayed. An error marks the checkpoint as damaged.
     fn restore_end(&self, at: Option<Position>) -> Result<(), String>;
 
     /// Rebuilds the state from history when no checkpoint is readable. Returns the manifest passed to the newest durable
     /// `Cut::before`, up to which history is complete, or `None` if there is no history.
-    ///
-    /// # Errors
-    /// A text that says why history cannot be used.
     fn rebuild(&self) -> Result<Option<Rebuilt>, String>;
 
-    /// A hash of the state; replicas that applied the same entries have the same.
+    /// A hash of the state, which is equal on replicas that have applied the same entries.
     fn hash(&self) -> u128;
 
-    /// Up to where this node's own history is durable and without a gap; `None` when there is none, or none is kept.
+    /// The position up to which local history is durable and contiguous, or `None` if there is no history.
     fn history_upto(&self) -> Option<Position> {
         None
     }
@@ -112,11 +101,8 @@ pub trait Machine: Send + Sync + 'static {
         true
     }
 
-    /// The durable history behind `after` (all of it, when `None`) up to `upto` at least, for another node that takes a
-    /// snapshot. `None` when this machine keeps no history.
-    ///
-    /// # Errors
-    /// A text that says why it cannot be read; the snapshot is then given up and tried again later.
+    /// Reads the durable history for a snapshot, from just after `after` (or from the start) to at least `upto`. Returns
+    /// `None` if this machine keeps no history. After an error, the snapshot is retried later.
     fn history_after(
         &self,
         after: Option<Position>,
@@ -126,22 +112,17 @@ pub trait Machine: Send + Sync + 'static {
         Ok(None)
     }
 
-    /// Takes one piece of another node's history, and makes it durable before [`Self::history_upto`] counts it.
+    /// Stores a piece of another node's history. It must be durable before [`Self::history_upto`] includes it.
     ///
-    /// Pieces come in order; after a break they begin again behind what `history_upto` then says. A piece may hold what
-    /// is there already. Entries may be applied meanwhile.
-    ///
-    /// # Errors
-    /// A text that says what is wrong with the piece; the snapshot is then refused.
+    /// Pieces arrive in order, and resume from `history_upto` after an interruption. They may overlap existing history, and
+    /// entries may be applied concurrently. An error rejects the snapshot.
     fn take_history(&self, piece: &[u8]) -> Result<(), String> {
         let _ = piece;
         Err("this state machine keeps no history".to_owned())
     }
 
-    /// All history up to `upto` was given: it is durable when this returns. The state at `upto` follows.
-    ///
-    /// # Errors
-    /// A text that says what is missing; the snapshot is then refused.
+    /// Makes the received history durable up to `upto`, before the state at that position arrives. An error rejects the
+    /// snapshot.
     fn history_taken(&self, upto: Position) -> Result<(), String> {
         let _ = upto;
         Err("this state machine keeps no history".to_owned())
@@ -151,29 +132,22 @@ pub trait Machine: Send + Sync + 'static {
 /// A machine's history, piece by piece. Used on a thread that may block.
 pub trait HistoryPieces: Send {
     /// The next piece, about 256 KiB, at most 1 MiB; `None` after the last.
-    ///
-    /// # Errors
-    /// A text that says why it cannot be read.
     fn next_piece(&mut self) -> Result<Option<Vec<u8>>, String>;
 }
 
-/// One cut of a machine's state. Used on a thread that may block, while `apply` goes on.
+/// A point-in-time view of a machine's state. It is read on a blocking thread, concurrently with `apply`.
 pub trait Cut: Send {
-    /// Makes durable what must be so before the chunks: history up to the cut, and `manifest`, an opaque text of this
-    /// crate (position and membership) that [`Machine::rebuild`] must be able to give back.
-    ///
-    /// # Errors
-    /// A text that says what could not be written; the checkpoint is then given up and tried again later.
+    /// Runs before the chunks are read. It must durably store the history up to the cut, and the opaque `manifest`
+    /// (position and membership) for [`Machine::rebuild`] to return. After an error, the checkpoint is retried later.
     fn before(&mut self, manifest: &[u8]) -> Result<(), String>;
 
-    /// The next chunk, packed, 4 to 16 KiB, uncompressed; `None` after the last.
+    /// The next uncompressed chunk of 4 to 16 KiB, or `None` after the last.
     fn next_chunk(&mut self) -> Option<Vec<u8>>;
 
-    /// The end: `ok` when the checkpoint is durable, from when on later cuts count from this one.
+    /// Reports the outcome. If `ok`, the checkpoint is durable and the next delta is relative to this cut.
     fn done(self: Box<Self>, ok: bool);
 }
 
-/// What a machine could rebuild from history.
 #[derive(Debug, Clone)]
 pub struct Rebuilt {
     /// The manifest given to the newest durable [`Cut::before`].

@@ -26,9 +26,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// After a failure the next append waits this long; heartbeats are sent as often.
+/// The backoff after a failed append, which equals the heartbeat interval.
 const PAUSE: Duration = Duration::from_millis(100);
-/// An append is cut to about this many bytes; openraft sends the rest when these are taken.
+/// The approximate size limit of an append. openraft sends the remaining entries once it is acknowledged.
 const APPEND_BYTES: usize = 1 << 20;
 
 /// The connections to the other members of one group.
@@ -40,10 +40,10 @@ pub(crate) struct Network {
     pub contact: SharedContact,
 }
 
-/// An append is waited for this long, although openraft asks again every second.
+/// The actual timeout of an append, which spans openraft's retries every second.
 const APPENDED_WITHIN: Duration = Duration::from_secs(5);
 
-/// The connection to one of them.
+/// The connection to one member of a group.
 pub(crate) struct Peer {
     network: Network,
     target: NodeId,
@@ -51,19 +51,19 @@ pub(crate) struct Peer {
     notices: CommitNotices,
 }
 
-/// An append that is not answered yet. openraft gives it up after a second and asks the same again; a large entry or a slow
-/// disk would then never be answered in time, and be sent forever. So what is asked again is waited for on.
+/// An append in flight. openraft times out after a second and retries, so a large entry or a slow disk would cause endless
+/// resending. A retry therefore keeps waiting for the original response.
 struct Appending {
     vote: Vote,
     prev: Option<LogId>,
     last: Option<LogId>,
     sent: Instant,
-    /// Never locked: it only makes the future shareable, as openraft demands.
+    /// Never locked. The mutex only makes the future `Sync`, as openraft requires.
     answer: Mutex<PendingAnswer>,
 }
 
 impl Appending {
-    /// Whether its answer answers `rpc` too, if only for the first of its entries.
+    /// Whether this append carries a prefix of the entries in `rpc`, so that its response applies to both.
     fn covers(&self, rpc: &AppendEntriesRequest<TypeConfig>) -> bool {
         self.vote == rpc.vote
             && self.prev == rpc.prev_log_id
@@ -77,7 +77,7 @@ fn unreachable(why: &(impl std::error::Error + 'static)) -> AskError {
     RPCError::Unreachable(Unreachable::new(why))
 }
 
-/// The other node answered, but not what was asked.
+/// A refusal or an invalid response from a peer.
 #[derive(Debug, thiserror::Error)]
 #[error("node {node}: {why}")]
 struct Odd {
@@ -107,7 +107,7 @@ impl Peer {
         match asked {
             Ok(FrameBody::Refused(refused)) => Err(self.odd(refused.why)),
             Ok(answer) => Ok(answer),
-            // It may only be slow; asking again at once is right, and it was slow enough not to be too often.
+            // The peer may just be slow. Retry without backoff, since the timeout already limits the rate.
             Err(error @ TransportError::Late { .. }) => {
                 Err(RPCError::Network(NetworkError::new(&error)))
             }
@@ -118,7 +118,7 @@ impl Peer {
 
 type PendingAnswer = BoxFuture<'static, Result<FrameBody, TransportError>>;
 
-/// The answer to an append; or that to a heartbeat sent meanwhile, when it says that this leader leads no more.
+/// Waits for an append's response, but returns early if a concurrent heartbeat reveals a higher vote.
 async fn disputed(
     beat: Option<PendingAnswer>,
     answer: &mut PendingAnswer,
@@ -163,7 +163,7 @@ impl RaftNetwork<TypeConfig> for Peer {
                 self.target,
                 self.network.group,
             );
-            // If it is lost, the next heartbeat says the same.
+            // If the notice is lost, the next heartbeat carries the commit index.
             self.notices.defer(async move {
                 drop(transport.ask(target, group, frame, option.hard_ttl()).await)
             });
@@ -173,7 +173,7 @@ impl RaftNetwork<TypeConfig> for Peer {
         let (mut sent, has_entries) = (Instant::now(), !rpc.entries.is_empty());
         let end = rpc.entries.last().map(|e| e.log_id).or(prev);
         let (answer, last) = if rpc.entries.is_empty() {
-            // A heartbeat says that the leader is there now.
+            // A heartbeat proves that the leader is alive now, so it is always sent afresh.
             let (frame, _) = wire::append(&rpc, APPEND_BYTES);
             drop(rpc);
             (self.ask(frame, &option).await?, end)
@@ -186,7 +186,7 @@ impl RaftNetwork<TypeConfig> for Peer {
             };
             let mut beat = None;
             if self.appending.as_ref().is_some_and(|a| a.covers(&rpc)) {
-                // openraft takes the repeated append for a heartbeat; the follower must not miss it.
+                // openraft counts the retry as a heartbeat, so the follower must receive one.
                 let rpc = AppendEntriesRequest {
                     entries: Vec::new(),
                     ..rpc
@@ -209,7 +209,7 @@ impl RaftNetwork<TypeConfig> for Peer {
             };
             let last = appending.last;
             sent = appending.sent;
-            // Here openraft may give up; then the next call goes on waiting.
+            // If openraft cancels the call here, its retry resumes the wait.
             let asked = disputed(beat, appending.answer.get_mut()).await;
             self.appending = None;
             (self.answer(asked)?, last)

@@ -15,29 +15,27 @@ use crate::layout::{Layout, LayoutError, MAX_VOTERS};
 use crate::ring::{Ring, RingNode, VIRTUAL_NODES};
 use std::collections::{BTreeMap, BTreeSet};
 
-// Nothing bounds how long making a plan may take, should there ever be very many shards.
+// Planning has no time limit, which could matter with a very large number of shards.
 
-/// What a node may be given.
+/// A node's eligibility to hold replicas.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Standing {
-    /// It holds replicas and may be given more.
+    /// Can hold replicas and receive more.
     Active,
-    /// It is known, but not ready to hold replicas.
+    /// Registered, but not ready to hold replicas.
     Joining,
-    /// It works, and is to be left by all its replicas.
+    /// Still running, but all its replicas must move elsewhere.
     Draining,
-    /// It does not come back; its replicas are to be rebuilt elsewhere.
+    /// Permanently lost, so its replicas must be rebuilt elsewhere.
     Dead,
 }
 
 /// A node as the planner sees it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlanNode {
-    /// Which.
     pub id: NodeId,
-    /// What fails together: replicas of a shard are kept in different zones where there are enough.
+    /// The node's failure domain. A shard's replicas are spread over as many zones as possible.
     pub zone: String,
-    /// Whether it may hold replicas.
     pub standing: Standing,
 }
 
@@ -54,14 +52,11 @@ impl Default for PlacementPolicy {
     }
 }
 
-/// What changes in one shard.
+/// A change to one shard's voters.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Move {
-    /// Which shard.
     pub shard: ShardId,
-    /// Who becomes a voter.
     pub add: Vec<NodeId>,
-    /// Who is a voter no longer.
     pub remove: Vec<NodeId>,
     /// The voters afterwards, the preferred owner first. With nothing to add or remove, only their order changes.
     pub voters: Vec<NodeId>,
@@ -70,15 +65,11 @@ pub struct Move {
 /// A shard that a plan leaves unchanged, because its members cannot be changed without a majority.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Stuck {
-    /// Which shard.
     pub shard: ShardId,
-    /// Its voters.
     pub voters: Vec<NodeId>,
-    /// Those of them that are dead.
     pub dead: Vec<NodeId>,
 }
 
-/// What is to be done.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Plan {
     /// The layout afterwards: the next version, or the current one when there is nothing to do.
@@ -86,22 +77,18 @@ pub struct Plan {
     /// One move for each shard that changes. Shards with missing replicas come first, and the order keeps the load even
     /// throughout.
     pub moves: Vec<Move>,
-    /// Replicas of each shard afterwards; fewer than wished when there are not enough nodes.
+    /// The resulting replicas per shard. Lower than the policy's number if there are too few nodes.
     pub replicas: usize,
-    /// What had to be left as it is.
+    /// The shards that cannot be changed.
     pub stuck: Vec<Stuck>,
 }
 
 impl Plan {
-    /// Whether there is nothing to do.
     pub fn is_empty(&self) -> bool {
         self.moves.is_empty()
     }
 
-    /// The plan, if it leaves nothing as it is that should change.
-    ///
-    /// # Errors
-    /// `MajorityLost`, for the first shard that is stuck.
+    /// Returns the plan, or `MajorityLost` if any shard is stuck.
     pub fn whole(self) -> Result<Plan, PlanError> {
         match self.stuck.first() {
             None => Ok(self),
@@ -115,77 +102,60 @@ impl Plan {
     }
 }
 
-/// Why there is no plan.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PlanError {
-    /// A number of replicas that cannot be.
+    /// The number of replicas is out of range.
     #[error("{found} replicas were requested, expected 1 to {MAX_VOTERS}")]
-    Replicas {
-        /// The number found.
-        found: usize,
-    },
-    /// A node that is named twice.
+    Replicas { found: usize },
+    /// A node is listed twice.
     #[error("node {node} is named twice, expected each node once")]
-    Twice {
-        /// Who.
-        node: NodeId,
-    },
+    Twice { node: NodeId },
     /// A voter is not a node of the cluster.
     #[error(
         "{shard} includes node {node}, which is not among the nodes {known:?}; list it too, as dead if it will not return"
     )]
     Unknown {
-        /// Where.
         shard: ShardId,
-        /// Who.
         node: NodeId,
-        /// The nodes that were given.
         known: Vec<NodeId>,
     },
-    /// No node is left.
+    /// No node is active.
     #[error(
         "no node would be left to hold replicas (draining: {draining:?}, dead: {dead:?}, joining: {joining:?}); add a node and wait until it is active, or keep one of the draining nodes"
     )]
     NoNodes {
-        /// The nodes that are draining.
         draining: Vec<NodeId>,
-        /// Those that are dead.
         dead: Vec<NodeId>,
-        /// Those that are joining.
         joining: Vec<NodeId>,
     },
-    /// A shard's majority is dead.
+    /// A shard has no live majority.
     #[error(
         "nodes {dead:?} of the voters {voters:?} of {shard} are dead, and its members cannot be changed without a majority{}; bring one of them back, or wait until their replicas have moved before removing them", if *shards > 1 { format!(" (this affects {shards} shards)") } else { String::new() }
     )]
     MajorityLost {
         /// The first such shard.
         shard: ShardId,
-        /// Its voters.
         voters: Vec<NodeId>,
-        /// Those of them that are dead.
         dead: Vec<NodeId>,
-        /// How many shards there are like it.
+        /// The number of affected shards.
         shards: usize,
     },
-    /// The outcome is no layout.
+    /// The resulting layout is invalid.
     #[error("the plan is not a valid layout: {0}")]
     Layout(LayoutError),
 }
 
-/// The moves from `current` to a layout in which only active nodes hold replicas, each shard has as many of them as
-/// it can and is wished, in different zones where there are enough, and every node holds about as many replicas and is
-/// the preferred owner of about as many shards as any other.
+/// Plans the moves from `current` to a layout in which only active nodes hold replicas. As far as possible, each shard gets
+/// the requested number of replicas in different zones, and replicas and preferred owners are spread evenly.
 ///
-/// A node holds at least three quarters and at most five quarters of the average, rounded away from it; where zones or
-/// stuck shards leave no choice, as close to that as they let it. A layout that is so is left as it is; one that is not
-/// is made as even as it can be, with few moves. What follows a plan that was carried out is an empty plan.
+/// Each node's load ends up within 25% of the average, rounded outwards, or as close as zones and stuck shards allow. A
+/// layout within these bounds is left alone, and any other is evened out with few moves. Planning again from the result
+/// gives an empty plan.
 ///
-/// Takes time in the number of shards times nodes for each replica that moves.
+/// Each replica that moves takes O(shards × nodes) time.
 ///
 /// # Errors
-/// What keeps it from being planned; see [`PlanError`]. A shard that has lost its majority is no error: see
-/// [`Plan::stuck`] and [`Plan::whole`].
+/// See [`PlanError`]. A shard that has lost its majority is not an error: see [`Plan::stuck`] and [`Plan::whole`].
 pub fn plan(
     current: &Layout,
     nodes: &[PlanNode],
@@ -258,7 +228,7 @@ pub fn plan(
     })
 }
 
-/// The shard, if no majority of its voters lives.
+/// Reports the shard as stuck if it has no live majority.
 fn stuck(shard: ShardId, voters: &[NodeId], dead: &BTreeSet<NodeId>) -> Option<Stuck> {
     let gone: Vec<NodeId> = voters
         .iter()

@@ -10,45 +10,42 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-/// The first place in a log that cannot be trusted.
+/// The first corruption in a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Damage {
-    /// The file.
     pub file: PathBuf,
-    /// Where its good records end.
+    /// The end of the file's valid records.
     pub offset: u64,
-    /// What is wrong there.
     pub what: String,
-    /// Whether cutting the log there leaves a log. If not, only a copy or the peers help.
+    /// Whether truncating here leaves a usable log. If not, the data must come from a backup or from peers.
     pub can_be_cut: bool,
 }
 
-/// What cutting the log would take from one group.
+/// The entries that one group would lose if the log were truncated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Loss {
-    /// The group.
     pub group: GroupId,
-    /// Its last entry that stays in the log's files; `None` when none does.
+    /// The last index that would remain, if any.
     pub kept_to: Option<u64>,
-    /// Its last entry that was found behind the damage; entries within the damage itself cannot be counted.
+    /// The last index found after the damage. Entries inside the damaged range cannot be counted.
     pub lost_to: u64,
 }
 
-/// What [`inspect`] found.
+/// The result of [`inspect`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Report {
     /// Every file of the log, in order.
     pub files: Vec<FileScan>,
-    /// The first damage, if there is any. A torn end of the last file is none: opening cuts it.
+    /// The first damage, if any. A torn final write does not count, because opening the log truncates it.
     pub damage: Option<Damage>,
-    /// What cutting there would lose, by group.
+    /// Each group's loss if the log is truncated at the damage.
     pub losses: Vec<Loss>,
 }
 
-/// What [`apply`] did.
+/// The result of [`apply`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Repaired {
-    /// Copies of what was changed, and files that are no longer part of the log.
+    /// Backups of the truncated file and of the files removed from the log.
     pub set_aside: Vec<PathBuf>,
 }
 
@@ -88,10 +85,7 @@ impl fmt::Display for Report {
     }
 }
 
-/// Reads all of the log in the data folder `dir`, and changes nothing.
-///
-/// # Errors
-/// The folder is in use, or the file system refused.
+/// Scans the whole log in the data directory `dir` without changing it. Fails if the directory is in use.
 pub fn inspect(dir: &Path) -> Result<Report, OpenError> {
     let log = dir.join("log");
     check_lock(&log)?;
@@ -113,7 +107,7 @@ pub fn inspect(dir: &Path) -> Result<Report, OpenError> {
 
 /// The first damage and the index of its file.
 fn first_damage(files: &[FileScan]) -> Option<(usize, Damage)> {
-    // What was written again has no second copy, so it comes first.
+    // Check rewrite files first, because their entries have no other copy.
     for row in [Row::Rewrite, Row::Append] {
         let of_row: Vec<(usize, &FileScan)> = files
             .iter()
@@ -132,7 +126,7 @@ fn first_damage(files: &[FileScan]) -> Option<(usize, Damage)> {
                 && before.number + 1 != file.number
             {
                 let what = format!("file {} is missing before it", before.number + 1);
-                // What is before the gap stays; but this file would be the first to go.
+                // Keep the files before the gap, and discard everything from this file on.
                 return Some((
                     *index,
                     Damage {
@@ -186,10 +180,10 @@ fn losses(files: &[FileScan], at: usize) -> Vec<Loss> {
         .collect()
 }
 
-/// Cuts the log at its first damage. What is cut is kept beside the log, renamed.
+/// Truncates the log at its first damage, keeping the original files under new names.
 ///
 /// # Errors
-/// Nothing to cut; damage that cannot be cut; the folder is in use; the file system refused.
+/// The log is intact, truncating would not help, the directory is in use, or an I/O error occurs.
 pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
     let report = inspect(dir)?;
     let Some(damage) = report.damage else {
@@ -221,7 +215,7 @@ pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
         .iter()
         .position(|f| f.path == damage.file)
         .unwrap_or(append.len());
-    // The newest first, the cut last: until then the damage is still there to be found, should this be interrupted.
+    // Work from newest to oldest and truncate last, so that the damage is still detected if the repair is interrupted.
     for (place, file) in append.iter().enumerate().skip(first).rev() {
         let aside = free_name(&file.path);
         if place == first && damage.offset > 0 {
@@ -243,7 +237,7 @@ pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
 fn free_name(path: &Path) -> PathBuf {
     let name = path.file_name().and_then(|n| n.to_str()).unwrap_or("log");
     let named = |n: u32| path.with_file_name(format!("{name}.damaged-{n}"));
-    // There are more numbers than files in any folder.
+    // The range is unbounded, so a free name is always found.
     (1..)
         .map(named)
         .find(|aside| !aside.exists())

@@ -22,46 +22,40 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// Beside its body, an entry costs about this many bytes in the log.
+/// The approximate size of a log entry, excluding its body.
 const ENTRY_OVERHEAD: u64 = 32;
-/// After a failed checkpoint, applying that waits for one tries again this much later.
+/// The delay before a blocked replica retries a failed checkpoint.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// A checkpoint that takes longer hangs: sled has ways of never returning from a flush. Only a restart helps then.
+/// A checkpoint that takes longer than this is considered hung. sled's flush can block forever, and only a restart helps.
 const HANGS_AFTER: Duration = Duration::from_secs(600);
 
-// All groups of a node share one checkpoint store. One bad chunk of one group marks it all corrupt at the next start, and then
-// every group is made again from its history.
+// A node's groups share one checkpoint store. One bad chunk causes the whole store to be set aside at the next start, and
+// every group is then rebuilt from its history.
 
-/// When a replica asks for a checkpoint; applying waits at twice these bytes.
+/// The sizes that trigger a checkpoint. At twice these sizes, the replica stops applying entries.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Bounds {
     pub log_bytes: u64,
     pub waiting_bytes: u64,
 }
 
-/// From where a replica had its state when it was opened.
+/// The source from which a replica recovered its state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Source {
-    /// There was nothing: a new group, or one whose whole log was replayed.
+    /// The group is new, or its whole log was replayed.
     Log,
     /// The last completed checkpoint.
-    Checkpoint {
-        /// What it covers.
-        at: Option<Position>,
-    },
+    Checkpoint { at: Option<Position> },
     /// History, because there was no readable checkpoint.
-    History {
-        /// Up to where it was complete.
-        at: Option<Position>,
-    },
+    History { at: Option<Position> },
 }
 
 /// How a replica was opened.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Opened {
-    /// From where it had its state; the log behind it was replayed.
+    /// The source of the initial state, on top of which the log was replayed.
     pub source: Source,
-    /// What was wrong with its checkpoint, if there was one that could not be used.
+    /// The reason why the checkpoint was unusable, if it was.
     pub damage: Option<String>,
 }
 
@@ -72,7 +66,7 @@ struct State {
     manifest: Option<Manifest>,
     /// The last checkpoint that was reported to openraft.
     reported: Option<LogId>,
-    /// What is stored cannot be continued with a delta.
+    /// The next checkpoint must be a base rather than a delta.
     full_next: bool,
     replay_bytes: u64,
     last_try: Instant,
@@ -90,27 +84,26 @@ pub(crate) struct Replica {
     bounds: Bounds,
     state: Mutex<State>,
     applied: watch::Sender<Option<Position>>,
-    /// Counts attempts to make a checkpoint that have ended.
+    /// Counts finished checkpoint attempts, including failures.
     attempts: watch::Sender<u64>,
     one_checkpoint: tokio::sync::Mutex<()>,
-    /// Held while a snapshot is taken from another node.
+    /// Held while a snapshot is being received.
     one_snapshot: tokio::sync::Mutex<()>,
     pins: Pins,
     /// Asks the host for a checkpoint.
     ask: Box<dyn Fn() + Send + Sync>,
     /// Stops the host.
     give_up: Box<dyn Fn(&str) + Send + Sync>,
-    /// Replayed: from now on, applying may wait for checkpoints.
+    /// Set once replay has finished. Only then may applying entries block on a checkpoint.
     live: AtomicBool,
     held_back: AtomicBool,
     broken: Mutex<Option<String>>,
-    /// The group is being closed: what is tried again and again is given up.
+    /// Set when the group is closing, to stop retry loops.
     ending: watch::Sender<bool>,
-    /// Nothing is written for it any more.
+    /// Prevents further checkpoints.
     closed: AtomicBool,
 }
 
-/// What a replica counts.
 pub(crate) struct ReplicaFigures {
     pub applied: Option<LogId>,
     pub checkpoint: Option<LogId>,
@@ -166,12 +159,12 @@ impl Replica {
         }
     }
 
-    /// The group is being closed: what is tried again and again is given up.
+    /// Stops the retry loops, because the group is closing.
     pub(crate) fn end(&self) {
         self.ending.send_replace(true);
     }
 
-    /// Whether it is being closed, or cannot go on.
+    /// Watches whether the replica is closing or has failed.
     pub(crate) fn ending(&self) -> watch::Receiver<bool> {
         self.ending.subscribe()
     }
@@ -190,7 +183,7 @@ impl Replica {
         }
     }
 
-    /// Takes back the state: from the checkpoint, else from the whole log, else from history. Blocks.
+    /// Recovers the state from the checkpoint, falling back to the whole log and then to history. Blocks.
     pub(crate) fn load(&self, log: &GroupLog) -> Result<Opened, OpenError> {
         let damage = match self.load_checkpoint(log) {
             Ok(Some(at)) => {
@@ -203,13 +196,13 @@ impl Replica {
             Err(fault) => {
                 tracing::warn!(group = %self.group, what = fault.what, "the checkpoint is unusable; rebuilding the state");
                 if fault.damaged {
-                    // Not trusted again: at the next start all of it is set aside.
+                    // The whole store will be set aside at the next start.
                     self.store.mark_corrupt(&fault.what);
                 }
                 Some(fault.what)
             }
         };
-        // The manifest stays until a new base takes its place: nothing is lost when there is nothing to make it from.
+        // Keep the damaged checkpoint until a new base replaces it, in case the state cannot be rebuilt.
         self.state.lock().full_next = damage.is_some();
         if log.is_whole() {
             let begun = self.guard(|machine| {
@@ -326,12 +319,12 @@ impl Replica {
         self.state.lock().applied
     }
 
-    /// The right to take a snapshot; `None` while another one is being taken.
+    /// Acquires the lock for receiving a snapshot, or returns `None` if one is already being received.
     pub(crate) fn try_receive(&self) -> Option<tokio::sync::MutexGuard<'_, ()>> {
         self.one_snapshot.try_lock().ok()
     }
 
-    /// Begins to take a checkpoint from another node.
+    /// Starts receiving a checkpoint from another node.
     pub(crate) async fn begin_received(self: Arc<Self>) -> Result<Received, CheckpointError> {
         let replica = self.clone();
         let beginning = self.on_store("starting to receive a snapshot", move || {
@@ -341,8 +334,8 @@ impl Replica {
     }
 
     fn begin_received_now(&self) -> Result<Received, CheckpointError> {
-        // Earlier ones that broke off left their chunks, and a replica that is only joining makes no checkpoint that
-        // would remove them. While one is being finished, its chunks are named by nothing yet.
+        // Delete the chunks of interrupted snapshots, since a joining replica writes no checkpoint that would. Skip this
+        // during a checkpoint, whose chunks are not in a manifest yet.
         if let Ok(_one) = self.one_checkpoint.try_lock()
             && let Ok(named) = checkpoint::manifest(&*self.store, self.group)
         {
@@ -371,7 +364,7 @@ impl Replica {
         }
     }
 
-    /// Replaying is over.
+    /// Marks the end of replay, and requests a checkpoint if one is due.
     pub(crate) fn go_live(&self) {
         self.live.store(true, Ordering::Release);
         if self.is_due(Duration::MAX) {
@@ -384,12 +377,13 @@ impl Replica {
         &self.applied
     }
 
-    /// Why this replica stopped, if its machine made it.
+    /// The state machine failure that stopped this replica, if any.
     pub(crate) fn broken_reason(&self) -> Option<String> {
         self.broken.lock().clone()
     }
 
-    /// Whether a checkpoint is due: by bytes, or because the last try is `every` ago and something was applied since.
+    /// Whether a checkpoint is due, by size or because the state has changed and `every` has elapsed since the last
+    /// attempt.
     pub(crate) fn is_due(&self, every: Duration) -> bool {
         let every = every.saturating_mul(self.machine.checkpoint_intervals());
         let waiting = self.machine.waiting_bytes();
@@ -416,14 +410,14 @@ impl Replica {
     fn is_over(&self) -> bool {
         let waiting = self.machine.waiting_bytes();
         let state = self.state.lock();
-        // Nothing that a checkpoint could take away: then waiting for one would not end.
+        // If everything is already checkpointed, another checkpoint would free nothing and the wait would never end.
         let covered = state.applied == state.manifest.as_ref().and_then(Covering::log_id);
         !covered
             && (state.replay_bytes >= self.bounds.log_bytes.saturating_mul(2)
                 || waiting >= self.bounds.waiting_bytes.saturating_mul(2))
     }
 
-    /// At the hard bound, applying waits until a checkpoint has been made or the group closes.
+    /// Applies backpressure: at the hard limit, waits until a checkpoint completes or the group closes.
     async fn wait_for_room(&self) {
         if !self.live.load(Ordering::Acquire) || !self.is_over() {
             return;

@@ -50,7 +50,6 @@ pub struct RingNode {
     pub zone: String,
 }
 
-/// Nodes on a ring.
 #[derive(Debug, Clone)]
 pub struct Ring {
     points: Vec<(u64, NodeId)>,
@@ -212,7 +211,7 @@ mod tests {
     }
 
     proptest! {
-        // about as many as there are sizes of rings to draw
+        // Roughly one case per possible ring size.
         #![proptest_config(ProptestConfig::with_cases(64))]
 
         #[test]
@@ -259,7 +258,7 @@ mod tests {
                 .map(|(b, a)| a.iter().filter(|voter| !b.contains(voter)).count())
                 .sum();
             let share = usize::from(shards) * 3 / (count as usize + 1);
-            // Bounds that shrink push some on; a plain modulus would move nearly all.
+            // The tighter load bound displaces a few extra replicas. Modulo hashing would move nearly all of them.
             prop_assert!(moved <= share * 5 / 2 + 8, "{moved} moved, the share is {share}");
         }
     }

@@ -13,29 +13,29 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 thread_local! {
-    // A thread draws from its own row of numbers; a simulated world runs on one thread and seeds it.
+    // Each thread has its own random sequence. A simulation runs on one thread and seeds it.
     static STATE: Cell<Option<u64>> = const { Cell::new(None) };
     static START: Cell<Option<Instant>> = const { Cell::new(None) };
 }
 
-/// Seeds the randomness of this thread: everything that Raft draws on it afterwards follows from `seed`.
+/// Seeds this thread's random numbers, which makes Raft deterministic in a single-threaded simulation.
 ///
-/// For simulated worlds, which run on one thread. Threads that were not seeded draw from the operating system's seed.
+/// Other threads are seeded by the operating system.
 pub fn seed_thread(seed: u64) {
     STATE.with(|state| state.set(Some(seed)));
 }
 
-/// Ticks fall on a multiple of this. Not of the whole time between two of them: then all groups of a node would look at the same
-/// moment whether they stand for election.
+/// Ticks are aligned to multiples of this. It is shorter than the tick interval, so that a node's groups do not all
+/// consider an election at the same moment.
 const GRID: Duration = Duration::from_millis(50);
 
-/// Counts the ticks of this thread from `start`. For simulated worlds, where each node has a clock of its own.
+/// Aligns this thread's ticks to `start`, for simulations in which each node has its own clock.
 pub fn tick_from(start: Instant) {
     START.with(|own| own.set(Some(start)));
 }
 
-/// The moment next to `deadline` at which the other groups of this node wake as well: each waking costs a node more than what it
-/// does then. Not the moment after it: the next tick is counted from this one, so they would come later and later.
+/// Rounds `deadline` to the nearest grid point so that a node's groups wake together, since waking costs more than a tick's
+/// work. Rounding up would cause drift, because each tick is scheduled from the previous one.
 pub(crate) fn together(deadline: Instant) -> Instant {
     static PROCESS: OnceLock<Instant> = OnceLock::new();
     let start = START.with(Cell::get);
@@ -67,7 +67,6 @@ pub(crate) fn patience(timeout: Duration) -> Duration {
 pub struct Rng;
 
 impl Rng {
-    /// The next number.
     pub fn draw(&mut self) -> u64 {
         STATE.with(|state| {
             let before = state
@@ -137,7 +136,7 @@ impl AsyncRuntime for Runtime {
         TokioRuntime::sleep(duration)
     }
 
-    /// Raft waits like this between its ticks only.
+    /// openraft calls this only to wait for its next tick.
     fn sleep_until(deadline: Self::Instant) -> Self::Sleep {
         TokioRuntime::sleep_until(together(deadline))
     }

@@ -15,17 +15,15 @@ pub use log::SimLog;
 
 use crate::runtime::mix;
 
-/// A row of random numbers from a seed (SplitMix64).
+/// A seeded random number generator (SplitMix64).
 #[derive(Debug, Clone)]
 pub struct Dice(u64);
 
 impl Dice {
-    /// The row of this seed.
     pub fn new(seed: u64) -> Self {
         Dice(seed)
     }
 
-    /// The next number.
     pub fn roll(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         mix(self.0)
@@ -36,7 +34,7 @@ impl Dice {
         ((u128::from(self.roll()) * u128::from(bound)) >> 64) as u64
     }
 
-    /// True once in `n` rolls.
+    /// Returns true with probability `1 / n`.
     pub fn once_in(&mut self, n: u64) -> bool {
         self.below(n) == 0
     }

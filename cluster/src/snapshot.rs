@@ -14,11 +14,11 @@ use crate::env::Executor;
 /// A part has about this many bytes.
 const PART_BYTES: usize = 256 << 10;
 
-/// How fast snapshots are given.
+/// Settings for sending snapshots.
 #[derive(Debug, Clone)]
 pub(crate) struct Pace {
-    /// Bytes a second, for each snapshot.
+    /// The rate limit for each snapshot.
     pub bytes_per_second: u64,
-    /// Reading may block.
+    /// Runs the blocking reads.
     pub executor: Executor,
 }

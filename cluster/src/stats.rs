@@ -6,13 +6,12 @@ use crate::log::Op;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// Upper bounds of the buckets of the fsync histogram, in microseconds; a last bucket takes what is slower.
+/// The upper bounds of the fsync histogram's buckets, in microseconds. An extra bucket counts slower writes.
 pub const SYNC_BUCKETS_US: [u64; 15] = [
     50, 100, 200, 400, 800, 1_600, 3_200, 6_400, 12_800, 25_600, 51_200, 102_400, 204_800, 409_600,
     1_000_000,
 ];
 
-/// The running counts of a log.
 #[derive(Debug, Default)]
 pub(crate) struct LogStats {
     pub(crate) disk: DiskWatch,
@@ -58,29 +57,27 @@ impl LogStats {
     }
 }
 
-/// What the log has done since the host was opened.
+/// The log's counters since the host was opened.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct LogFigures {
     /// Writes, each with its fsync.
     pub syncs: u64,
-    /// Appends that they carried; above `syncs`, the groups share fsyncs.
+    /// Appends written. This exceeds `syncs` when groups share fsyncs.
     pub appends: u64,
-    /// Entries that they carried.
+    /// Entries written.
     pub entries: u64,
     /// Bytes of those entries.
     pub bytes: u64,
     /// Microseconds spent writing and syncing.
     pub sync_us: u64,
-    /// Writes by duration: up to [`SYNC_BUCKETS_US`], and slower.
+    /// A histogram of write times; see [`SYNC_BUCKETS_US`].
     pub sync_buckets: [u64; SYNC_BUCKETS_US.len() + 1],
     /// Bytes of log files on disk.
     pub used_bytes: u64,
 }
 
-/// One group, now.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct GroupFigures {
-    /// Which.
     pub group: GroupId,
     /// The index of the first entry that is still in its log, once any was purged.
     pub first_index: Option<u64>,
@@ -100,16 +97,14 @@ pub struct GroupFigures {
     pub checkpoint_failed: Option<String>,
     /// Bytes of entries applied since the last cut: what a restart would replay.
     pub replay_bytes: u64,
-    /// Bytes of history that wait for a checkpoint.
+    /// Bytes of history buffered until the next checkpoint.
     pub waiting_bytes: u64,
-    /// Whether applying waits for a checkpoint; no new work should be admitted.
+    /// Whether the replica is blocked on a checkpoint, in which case no new work should be admitted.
     pub held_back: bool,
 }
 
-/// A host, now.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct HostStats {
-    /// The log.
     pub log: LogFigures,
     /// The open groups, by number.
     pub groups: Vec<GroupFigures>,

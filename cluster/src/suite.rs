@@ -19,7 +19,7 @@ use std::sync::Arc;
 use tempfile::TempDir;
 use tokio::sync::watch;
 
-/// Remembers nothing: the suite looks at what this crate keeps.
+/// A stateless machine, since the suite only tests this crate's storage.
 struct Nothing;
 
 struct NoCut(Option<Vec<u8>>);
@@ -173,7 +173,7 @@ async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
         writer.close().await;
     }
     {
-        // Not rewritten yet: the store still has them, the mark says that they do not count.
+        // The truncated entries are still in the store, but the end mark hides them.
         let (_guard, writer, mut log, _sm) = parts(&dir, 0);
         assert_eq!(
             log.last().map(Position::from),
@@ -206,7 +206,7 @@ async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
                 .collect::<Vec<_>>(),
             [1, 1, 1, 1, 1, 1, 2]
         );
-        // To the very first entry, and on from there.
+        // Truncate the whole log.
         log.truncate(at(1, 0).into()).await.expect("truncates");
         assert_eq!(log.last(), None);
         writer.close().await;
@@ -294,7 +294,7 @@ async fn what_a_truncation_replaced_is_never_read_again() {
         same.truncate(at(1, 7).into())
     );
     appended.and(cut).expect("both are written");
-    // Not written yet when it is read, and there is no cache to keep it in for long.
+    // Read the entry before it is durable, with a cache size of zero.
     let (appended, read) = tokio::join!(
         log.blocking_append([entry(2, 7, "new")]),
         reader.try_get_log_entries(7..8)
@@ -339,7 +339,7 @@ async fn a_replica_that_joins_again_knows_what_the_one_before_it_had() {
         .expect("is written");
     let mut log = open();
     assert_eq!((log.last(), log.is_new()), (None, false));
-    // it voted, and follows no leader for that
+    // The vote is kept, but as uncommitted.
     assert_eq!(log.read_vote().await, Ok(Some(Vote::new(2, 1))));
     assert_eq!(log.behind_left(), Some(at(2, 9).into()));
     log.blocking_append((0..10).map(|n| entry(1, n, "of an earlier leader")))

@@ -26,55 +26,43 @@ pub use sojourn_proto::cluster::frame::Body as FrameBody;
 pub use sojourn_proto::cluster::snapshot_answer::Answer as SnapshotAnswer;
 pub use sojourn_proto::cluster::snapshot_part::Part as SnapshotPart;
 
-/// Parts of a snapshot that may be on their way in a channel of this process; a part has about 256 KiB.
+/// The capacity of a snapshot channel, in parts of about 256 KiB.
 pub(crate) const SNAPSHOT_PARTS: usize = 4;
 
-/// Why a question was not answered. In each case the other node may or may not have acted on it.
+/// The reason why a request got no response. The peer may or may not have acted on the request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TransportError {
-    /// There is no connection to the node at the moment. It is tried again by itself.
+    /// There is no connection to the node. The transport reconnects automatically.
     #[error("node {node} cannot be reached: {why}")]
     Unreachable {
-        /// The node.
         node: NodeId,
-        /// What happened at the last try.
+        /// The error from the last connection attempt.
         why: String,
     },
-    /// More waits to be sent than a limit allows.
+    /// The send queue is full.
     #[error("{waiting} {what} are queued for node {node}, which reaches the limit of {limit}")]
     Full {
-        /// The node.
         node: NodeId,
-        /// Of what: `frames` or `bytes`.
+        /// The unit of `waiting`: `frames` or `bytes`.
         what: &'static str,
-        /// How many.
         waiting: usize,
         /// The limit's name.
         limit: &'static str,
     },
-    /// No answer within the time given.
+    /// The request timed out.
     #[error("node {node} did not respond within {} ms", within.as_millis())]
-    Late {
-        /// The node.
-        node: NodeId,
-        /// The time that it had.
-        within: Duration,
-    },
-    /// The question is larger than may be sent.
+    Late { node: NodeId, within: Duration },
     #[error("a frame for node {node} has {bytes} bytes, the limit message_bytes is {limit}")]
     TooLarge {
-        /// The node.
         node: NodeId,
-        /// Its size.
         bytes: usize,
-        /// The limit.
         limit: usize,
     },
 }
 
-/// What answers the other nodes' questions.
+/// Handles requests from other nodes.
 pub trait Serve: Send + Sync + 'static {
-    /// Answers one question of node `from`. What cannot be answered is answered by `Refused` with the reason.
+    /// Handles a request from node `from`. Errors are returned as a `Refused` frame.
     fn answer(
         &self,
         from: NodeId,
@@ -82,26 +70,26 @@ pub trait Serve: Send + Sync + 'static {
         body: FrameBody,
     ) -> BoxFuture<'static, FrameBody>;
 
-    /// Takes the snapshot whose parts come from node `from`, and tells it through `answers` how that goes. `parts` ends
-    /// early when the connection breaks.
+    /// Receives a snapshot from node `from`, and reports progress on `answers`. `parts` ends early if the connection
+    /// breaks.
     fn take_snapshot(&self, from: NodeId, stream: SnapshotIn) -> BoxFuture<'static, ()>;
 }
 
-/// A snapshot on its way to this node.
+/// The receiving end of a snapshot stream.
 #[derive(Debug)]
 pub struct SnapshotIn {
-    /// What the leader sends.
+    /// Parts from the leader.
     pub parts: mpsc::Receiver<SnapshotPart>,
-    /// What this node answers.
+    /// Responses to the leader.
     pub answers: mpsc::Sender<SnapshotAnswer>,
 }
 
-/// A snapshot on its way to another node.
+/// The sending end of a snapshot stream.
 #[derive(Debug)]
 pub struct SnapshotOut {
-    /// What this node sends. Closed when the connection is broken.
+    /// Closed if the connection breaks.
     pub parts: mpsc::Sender<SnapshotPart>,
-    /// What the other node answers; ends with an error when the connection breaks.
+    /// Ends with an error if the connection breaks.
     pub answers: mpsc::Receiver<Result<SnapshotAnswer, TransportError>>,
 }
 
@@ -109,10 +97,10 @@ pub struct SnapshotOut {
 ///
 /// Requests may be lost, delayed or reordered, and may be answered twice or never. Callers must tolerate this.
 pub trait Transport: Send + Sync + 'static {
-    /// From now on, questions of other nodes are answered by `node`. Called once, by the host.
+    /// Starts passing incoming requests to `node`. The host calls this once.
     fn serve(&self, node: Weak<dyn Serve>);
 
-    /// Asks `to`, and waits at most `within` for the answer.
+    /// Sends a request and waits up to `within` for the response.
     fn ask(
         &self,
         to: NodeId,
@@ -124,10 +112,9 @@ pub trait Transport: Send + Sync + 'static {
     /// Opens a stream for one snapshot.
     fn open_snapshot(&self, to: NodeId) -> BoxFuture<'static, Result<SnapshotOut, TransportError>>;
 
-    /// How many bytes one frame may have.
+    /// The maximum size of a frame.
     fn frame_bytes(&self) -> usize;
 
-    /// Figures, now.
     fn figures(&self) -> TransportFigures;
 
     /// The nodes that are currently reached through a third node.
@@ -135,57 +122,54 @@ pub trait Transport: Send + Sync + 'static {
         Vec::new()
     }
 
-    /// Stops serving and asking, for good.
+    /// Permanently stops sending and serving requests.
     fn stop(&self);
 }
 
-/// What a transport counts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TransportFigures {
     /// The connections to other nodes, by node.
     pub peers: Vec<PeerFigures>,
-    /// Connections from other nodes, now.
+    /// Open connections from other nodes.
     pub incoming: usize,
-    /// Streams from elsewhere that were refused: another cluster, another protocol, or no greeting.
+    /// Incoming streams that were rejected, for example for a wrong cluster, wrong protocol or missing greeting.
     pub strangers: u64,
     /// Unencrypted connections that were accepted although this node has certificates.
     pub plain_connections: u64,
-    /// Questions of other nodes that were answered.
+    /// Requests served.
     pub answered: u64,
-    /// How the certificates are; `None` without TLS.
+    /// The state of the certificates, or `None` without TLS.
     pub tls: Option<tls::TlsFigures>,
 }
 
 /// The connection to one node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PeerFigures {
-    /// The node.
     pub node: NodeId,
-    /// Whether it can be reached now.
+    /// Whether the node is reachable.
     pub up: bool,
-    /// Why not, when it cannot.
+    /// The reason why the node is unreachable.
     pub why: Option<String>,
-    /// How often a stream to it was opened.
+    /// The number of streams opened to the node.
     pub connects: u64,
-    /// Frames sent.
     pub frames_sent: u64,
-    /// Messages that carried them; below `frames_sent`, frames shared one.
+    /// Lower than `frames_sent` when frames are batched.
     pub messages_sent: u64,
-    /// Bytes of those frames.
+    /// The total size of the frames sent.
     pub bytes_sent: u64,
     /// Answers received.
     pub frames_received: u64,
     /// Frames that were not sent because a queue was full.
     pub refused_full: u64,
-    /// Frames that wait to be sent, now.
+    /// Frames in the send queue.
     pub queue_frames: usize,
-    /// Bytes that wait to be sent, now.
+    /// Bytes in the send queue.
     pub queue_bytes: usize,
-    /// Questions sent and not answered yet, now.
+    /// Requests awaiting a response.
     pub unanswered: usize,
 }
 
-/// No other nodes.
+/// The transport of a node that has no peers.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Unconnected;
 

@@ -7,29 +7,27 @@ use crate::machine::{EntryKind, Machine};
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// What one proposed entry carries. Cheap to clone.
+/// The payload of a log entry. Cheap to clone.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Proposal {
-    /// What the entry is for.
     pub kind: EntryKind,
-    /// Its body, for the machine.
     pub body: Bytes,
 }
 
-/// What the machine answered to one entry.
+/// The state machine's reply to an entry.
 #[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Reply(pub Bytes);
 
-/// A completed checkpoint that another replica can be given.
+/// A completed checkpoint that can be sent to another replica.
 #[derive(Clone)]
 pub struct SnapshotHandle {
     pub(crate) manifest: Option<Manifest>,
     pub(crate) store: Arc<dyn CheckpointStore>,
-    /// Whose history goes with it.
+    /// The state machine whose history is sent with the checkpoint.
     pub(crate) machine: Option<Arc<dyn Machine>>,
     /// Keeps its generations from being removed.
     pub(crate) _pin: Option<Arc<Pin>>,
-    /// It was received into the store of the replica that is to install it.
+    /// Whether the chunks are already in the store of the replica that will install them.
     pub(crate) own: bool,
 }
 
@@ -42,12 +40,11 @@ impl std::fmt::Debug for SnapshotHandle {
 }
 
 openraft::declare_raft_types!(
-    /// openraft, as this crate uses it.
     pub TypeConfig:
         D = Proposal,
         R = Reply,
         NodeId = NodeId,
-        // Addresses are the catalog's business: a membership names nodes only.
+        // The catalog stores the addresses, so a membership needs only node IDs.
         Node = openraft::EmptyNode,
         Entry = openraft::Entry<TypeConfig>,
         SnapshotData = SnapshotHandle,

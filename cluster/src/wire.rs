@@ -11,14 +11,14 @@ use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest, V
 use sojourn_proto::cluster as proto;
 use sojourn_proto::cluster::append_answer::Outcome;
 
-/// No honest cluster gets here, one term a microsecond since the pyramids were built; openraft adds one without looking.
+/// No real cluster reaches this term. Higher ones are rejected because openraft increments terms without an overflow check.
 const MAX_TERM: u64 = 1 << 60;
-/// The same for indexes.
+/// The corresponding limit for log indexes.
 const MAX_INDEX: u64 = 1 << 60;
 /// More members than any group has.
 const MAX_MEMBERS: usize = 1024;
 
-/// A question that cannot be understood, for the log of both nodes.
+/// Rejects a request, with a reason for the logs of both nodes.
 pub(crate) fn refused(why: impl Into<String>) -> FrameBody {
     FrameBody::Refused(proto::Refused {
         why: why.into(),
@@ -26,7 +26,7 @@ pub(crate) fn refused(why: impl Into<String>) -> FrameBody {
     })
 }
 
-/// A question that can be answered once this node has more of the log.
+/// Rejects a request that can be retried once this node has caught up.
 pub(crate) fn behind(why: impl Into<String>) -> FrameBody {
     FrameBody::Refused(proto::Refused {
         why: why.into(),
@@ -48,7 +48,7 @@ fn log_id(what: &str, at: Option<&proto::LogPosition>) -> Result<Option<LogId>, 
     }
 }
 
-/// A vote, of whomever.
+/// Decodes a vote without checking which node it is for.
 fn any_vote(record: Option<&proto::VoteRecord>) -> Result<Vote, String> {
     let record = record.ok_or("the vote is missing")?;
     if record.term > MAX_TERM {
@@ -60,7 +60,7 @@ fn any_vote(record: Option<&proto::VoteRecord>) -> Result<Vote, String> {
     Ok(format::vote(record))
 }
 
-/// The vote of the node that sends it: a leader's is committed, a candidate's is not.
+/// Decodes the sender's own vote, which must be committed for a leader and uncommitted for a candidate.
 pub(crate) fn vote_of(
     from: NodeId,
     leads: bool,
@@ -100,7 +100,7 @@ fn check_membership(membership: &Membership) -> Result<(), String> {
     Ok(())
 }
 
-/// What a snapshot covers, if it can be.
+/// Validates a snapshot's cover and returns its log position.
 pub(crate) fn cover(group: u64, cover: Option<&Cover>) -> Result<LogId, String> {
     let cover = cover.ok_or("the snapshot's log position is missing")?;
     if cover.group != group {
@@ -115,7 +115,7 @@ pub(crate) fn cover(group: u64, cover: Option<&Cover>) -> Result<LogId, String> 
     Ok(at)
 }
 
-/// An append as a frame of about `limit` bytes, and the last entry that is in it when some had to be left out.
+/// Encodes an append of up to about `limit` bytes. If some entries did not fit, also returns the last one that did.
 pub(crate) fn append(
     rpc: &AppendEntriesRequest<TypeConfig>,
     limit: usize,
@@ -140,7 +140,7 @@ pub(crate) fn append(
     (FrameBody::Append(frame), cut)
 }
 
-/// The append of a frame.
+/// Decodes and validates an append.
 pub(crate) fn append_from(
     from: NodeId,
     frame: &proto::Append,
@@ -181,7 +181,6 @@ pub(crate) fn append_from(
     })
 }
 
-/// The answer to an append as a frame.
 pub(crate) fn append_answer(answer: &AppendEntriesResponse<NodeId>) -> FrameBody {
     let (outcome, at, vote) = match answer {
         AppendEntriesResponse::Success => (Outcome::Taken, None, None),
@@ -198,7 +197,7 @@ pub(crate) fn append_answer(answer: &AppendEntriesResponse<NodeId>) -> FrameBody
     })
 }
 
-/// What a follower answered to an append of `vote` from behind `prev` to `last`, if that can be.
+/// Decodes a follower's response, and checks that it is possible for an append of the entries after `prev` up to `last`.
 pub(crate) fn append_answer_from(
     frame: &proto::AppendAnswer,
     vote: &Vote,
@@ -235,7 +234,6 @@ pub(crate) fn append_answer_from(
     }
 }
 
-/// A request for a vote as a frame.
 pub(crate) fn vote(rpc: &VoteRequest<NodeId>) -> FrameBody {
     FrameBody::Vote(proto::Vote {
         vote: Some(format::vote_record(&rpc.vote)),
@@ -243,7 +241,6 @@ pub(crate) fn vote(rpc: &VoteRequest<NodeId>) -> FrameBody {
     })
 }
 
-/// The request for a vote of a frame.
 pub(crate) fn vote_from(from: NodeId, frame: &proto::Vote) -> Result<VoteRequest<NodeId>, String> {
     Ok(VoteRequest {
         vote: vote_of(from, false, frame.vote.as_ref())?,
@@ -251,7 +248,6 @@ pub(crate) fn vote_from(from: NodeId, frame: &proto::Vote) -> Result<VoteRequest
     })
 }
 
-/// The answer to a request for a vote as a frame.
 pub(crate) fn vote_answer(answer: &VoteResponse<NodeId>) -> FrameBody {
     FrameBody::VoteAnswer(proto::VoteAnswer {
         vote: Some(format::vote_record(&answer.vote)),
@@ -260,7 +256,6 @@ pub(crate) fn vote_answer(answer: &VoteResponse<NodeId>) -> FrameBody {
     })
 }
 
-/// What a voter answered.
 pub(crate) fn vote_answer_from(frame: &proto::VoteAnswer) -> Result<VoteResponse<NodeId>, String> {
     let last = log_id("the voter's last entry", frame.last.as_ref())?;
     Ok(VoteResponse::new(
@@ -270,7 +265,7 @@ pub(crate) fn vote_answer_from(frame: &proto::VoteAnswer) -> Result<VoteResponse
     ))
 }
 
-/// A leader's request to stand for election.
+/// Encodes a leader's request that the recipient stand for election.
 pub(crate) fn elect(vote: &Vote, last: Option<LogId>) -> FrameBody {
     FrameBody::Elect(proto::Elect {
         vote: Some(format::vote_record(vote)),
@@ -278,7 +273,7 @@ pub(crate) fn elect(vote: &Vote, last: Option<LogId>) -> FrameBody {
     })
 }
 
-/// The leader's vote and last entry of such a request.
+/// Decodes the leader's vote and last log position from an election request.
 pub(crate) fn elect_from(
     from: NodeId,
     frame: &proto::Elect,
@@ -315,10 +310,7 @@ pub(crate) fn presence_from(frame: &proto::Presence) -> Result<Presence, String>
     })
 }
 
-/// Whether a frame of another node can be understood: what is asked of every one that comes, without doing what it says.
-///
-/// # Errors
-/// What is wrong with it.
+/// Validates a frame like any incoming one, without acting on it.
 pub fn understand(from: NodeId, frame: &proto::Frame) -> Result<(), String> {
     match frame.body.as_ref().ok_or("a frame without a body")? {
         FrameBody::Append(append) => append_from(from, append).map(drop),

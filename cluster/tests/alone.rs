@@ -1,4 +1,4 @@
-//! Tests of one node. Few binaries: the layers below, openraft above all, are generic, and each binary compiles them again.
+//! Single-node tests. They share a binary because each binary recompiles openraft's generic code.
 
 mod checkpoints;
 mod common;

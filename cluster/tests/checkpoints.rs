@@ -1,4 +1,4 @@
-//! When checkpoints are made, what they hold back, and what they let go.
+//! Checkpoint triggers, backpressure and log purging.
 
 use crate::common::*;
 use bytes::Bytes;
@@ -12,7 +12,7 @@ async fn say_many(group: &Group, from: usize, count: usize) {
     futures::future::join_all(all).await;
 }
 
-/// Says so many lines at once; answers how many were applied.
+/// Proposes `count` lines concurrently, and returns how many were applied.
 async fn say_some(group: &Group, count: usize) -> usize {
     let all = (0..count).map(|n| {
         let body = Bytes::from(format!("{n:06}{}", "x".repeat(500)));
@@ -107,7 +107,7 @@ fn at_the_hard_bound_applying_waits_and_then_goes_on() {
         })
         .await;
         let other = own(&host, GroupId(2)).await;
-        // Checkpoints begin, and do not end.
+        // Block checkpoints after they start.
         *ledger.gate.0.lock() = true;
         let all = tokio::spawn({
             let group = group.clone();
@@ -180,7 +180,7 @@ fn a_machine_that_panics_costs_a_checkpoint_and_no_state() {
             assert!(error.contains(word), "{error}");
             let noted = group.figures().checkpoint_failed;
             assert_eq!(noted.as_ref(), Some(&error));
-            // What the machine gave away in the checkpoint that failed is in the next one.
+            // The next checkpoint includes the changes from the failed one.
             checkpoint(&group).await;
             assert_eq!(group.figures().checkpoint_failed, None);
         }
@@ -230,7 +230,7 @@ fn old_log_files_are_freed() {
         let group = own(&host, SHARD).await;
         say(&quiet, "once").await;
         for n in 0..20 {
-            // 2 MiB in all, into a log that may have 256 KiB: groups that hold on to old files are asked to let go.
+            // Write 2 MiB to a log limited to 256 KiB, which forces checkpoints of the groups that use old files.
             say_many(&group, n * 200, 200).await;
         }
         until("old files are freed", || {

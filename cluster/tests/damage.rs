@@ -1,4 +1,4 @@
-//! A torn end is cut and reported; damage is refused, and repair names what it loses; damaged checkpoints are rebuilt.
+//! Recovery from torn writes, corrupt logs and corrupt checkpoints.
 
 use crate::common::*;
 use parking_lot::Mutex;
@@ -69,7 +69,7 @@ fn a_torn_record_at_the_end_is_cut_and_reported() {
     let dir = tempfile::tempdir().expect("a folder");
     fill(dir.path(), 10);
     let (last, bytes) = files(dir.path()).pop().expect("a file");
-    // A write that began: its header and some of its body.
+    // Simulate a partial write.
     let torn: Vec<u8> =
         std::fs::read(&last).expect("reads")[bytes as usize - 500..bytes as usize - 100].to_vec();
     let mut all = std::fs::read(&last).expect("reads");
@@ -84,7 +84,7 @@ fn a_torn_record_at_the_end_is_cut_and_reported() {
         (&report.torn[0].file, report.torn[0].offset),
         (&last, bytes)
     );
-    // Once cut, it is gone.
+    // The torn write is reported only once.
     let (count, report) = reopen(dir.path()).expect("opens");
     assert_eq!((count, report.torn.len()), (11, 0));
 }
@@ -183,7 +183,7 @@ fn damage_in_an_older_file_is_found_and_named() {
         );
         flip(second, offset);
     }
-    // Whole again.
+    // The log is intact again.
     assert_eq!(reopen(dir.path()).expect("opens").0, 200);
 }
 
@@ -205,8 +205,7 @@ fn a_missing_file_is_damage_too() {
     assert!(count > 20 && count < 200, "{count} lines are left");
 }
 
-/// Fills, checkpoints with history, says a few more lines, and closes; then the checkpoints are corrupted.
-/// Answers the history.
+/// Writes entries before and after a checkpoint, closes the host and corrupts the checkpoint. Returns the history.
 fn fill_and_lose_checkpoint(dir: &Path, purge: bool) -> Arc<Mutex<History>> {
     let history = Arc::default();
     let ledger = Ledger::with_history(Arc::clone(&history));
@@ -308,7 +307,7 @@ fn without_checkpoint_history_or_whole_log_the_group_stays_closed() {
             what.contains("no history") && todo.contains("copy"),
             "{error}"
         );
-        // The others go on.
+        // Other groups are unaffected.
         let other = own(&host, GroupId(2)).await;
         say(&other, "fine").await;
     });

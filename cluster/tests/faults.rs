@@ -1,4 +1,4 @@
-//! When the disk fails, nothing is acknowledged any more, the host says so, and a restart finds what was acknowledged.
+//! After a disk failure, the host reports it and stops acknowledging writes. Acknowledged entries survive a restart.
 
 use crate::common::*;
 use bytes::Bytes;
@@ -93,7 +93,7 @@ fn a_failing_disk(fault: Fault, word: &str) {
             .await
             .expect_err("has stopped");
         assert!(late.to_string().contains("the node has stopped"), "{late}");
-        // Healing the disk does not heal the node: it is unknown what it holds.
+        // The host stays stopped after the disk recovers, because the disk's contents are unknown.
         disk.set(Fault::None);
         let after = groups[0]
             .propose(EntryKind::Decisions, Bytes::from_static(b"after"), soon())
@@ -136,7 +136,7 @@ fn groups_share_fsyncs() {
         for n in 0..33 {
             groups.push(own(&host, GroupId(n)).await);
         }
-        // As slow as a disk that really syncs, so that there is something to share.
+        // Slow the syncs down so that appends queue up and are batched.
         disk.set(Fault::SlowSync(std::time::Duration::from_millis(2)));
         let before = host.stats().log;
         let all = groups.iter().map(|group| async move {

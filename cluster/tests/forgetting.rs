@@ -1,4 +1,4 @@
-//! One group is closed, or forgotten, while the host and the other groups go on.
+//! Closing or deleting one group while the others keep running.
 
 use crate::common::*;
 use bytes::Bytes;
@@ -39,7 +39,7 @@ fn a_group_is_closed_and_opened_again_while_another_goes_on() {
         assert_eq!(again.lines(), ledger.lines());
         owned(&opened).await;
         assert_eq!(say(&opened, "after it").await, 2);
-        // A checkpoint of the first opening does not come back into the second.
+        // A checkpoint from before the reopening does not interfere.
         assert!(group.checkpoint_now().await.expect("done").is_ok());
         assert_eq!(say(&other, "meanwhile").await, 2);
         host.close().await;
@@ -56,7 +56,7 @@ fn what_is_forgotten_is_gone_and_waits_to_be_added() {
             let host = Host::open(cfg()).await.expect("opens");
             let other = own(&host, OTHER).await;
             let ledger = Ledger::new();
-            // the same call in every life: only the first one begins the group
+            // Only the first of these identical calls creates the group.
             let group = join(&host, SHARD, &ledger).await;
             if life == 0 {
                 owned(&group).await;
@@ -130,7 +130,7 @@ fn the_log_of_a_forgotten_group_is_freed_and_what_was_left_stays() {
         log.write(&[Op::Clean { group: SHARD }, put(SHARD, MetaKey::Left, &left)])
             .expect("written");
         assert_eq!(log.groups(), [OTHER]);
-        // its next life, in the same process and then in the next
+        // Recreate the group, first in the same process and then after a restart.
         let append = Op::Append {
             group: SHARD,
             first: 7,
@@ -204,7 +204,7 @@ fn a_group_that_is_half_forgotten_is_never_opened_as_if_whole() {
                 assert!(matches!(half, OpenError::HalfForgotten { group: SHARD }));
             }
             forgotten
-            // The process ends here, and with it what was not flushed.
+            // Crash, losing unflushed writes.
         });
         checkpoints.crash(&mut dice);
         killed(async {

@@ -1,4 +1,4 @@
-//! A disk that is really full: a small file system, mounted for the test. Needs the right to mount.
+//! Fills up a small, real file system. Requires permission to mount one.
 
 use crate::common::*;
 use bytes::Bytes;
@@ -116,7 +116,7 @@ fn a_full_checkpoint_disk_keeps_the_log_and_heals() {
         .await;
         let mut dice = sojourn_cluster::sim::Dice::new(1);
         for n in 0..900 {
-            // Not to be packed small.
+            // Random text compresses poorly.
             let text: String = (0..1000).map(|_| format!("{:016x}", dice.roll())).collect();
             say(&group, &format!("{n} {text}")).await;
         }

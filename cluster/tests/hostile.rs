@@ -1,4 +1,4 @@
-//! A client of the peer port that does not belong there is refused with the reason, and the node goes on.
+//! The peer port rejects invalid clients with a reason, and the node keeps running.
 
 use crate::common::{Ledger, machine, owned, say, until};
 use crate::several::peer_config;
@@ -284,7 +284,7 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
         let mut rest = Vec::new();
         drop(socket.read_to_end(&mut rest).await);
     }
-    // More than fits into a message: the stream ends, the node goes on.
+    // An oversized message ends the stream but not the node.
     let (tx, mut answers) = open(&node, Some(hello())).await.expect("welcome");
     answers.message().await.expect("open").expect("a greeting");
     let huge = proto::PeerMessage {
@@ -307,7 +307,7 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
         node.transport.figures().incoming == 0
     })
     .await;
-    // Who says nothing takes a place, but only so many places.
+    // Silent clients hold connections, but only up to the limit.
     let mut silent = Vec::new();
     for _ in 0..20 {
         silent.push(TcpStream::connect(address).await.expect("it connects"));
@@ -333,7 +333,7 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_cannot_be_sent_is_bounded_and_reported() {
-    // It accepts and never says a word.
+    // A server that accepts connections but never responds.
     let mute = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = mute.local_addr().expect("bound").to_string();
     let transport = PeerTransport::bind(PeerConfig {
@@ -376,7 +376,7 @@ async fn what_cannot_be_sent_is_bounded_and_reported() {
             "{error}"
         );
     }
-    // From now on it fails at once, until there is a connection.
+    // Requests now fail immediately until the link reconnects.
     let down = ask(Duration::from_secs(60)).await.expect_err("down");
     assert!(
         matches!(down, TransportError::Unreachable { node: 2, .. }),

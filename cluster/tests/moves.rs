@@ -1,4 +1,4 @@
-//! Members come, go and fall behind: snapshots with their history, learners, other voters.
+//! Membership changes, and catching up through snapshots.
 
 use crate::common::{Ledger, SHARD, machine, soon, until};
 use crate::several::*;
@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Nothing of the log is kept behind a checkpoint, so that a node that was away needs a snapshot.
+/// Purges the whole log at each checkpoint, so that a node that was down needs a snapshot.
 fn forgetful() -> fn(&mut sojourn_cluster::HostConfig) {
     |cfg| cfg.keep_log_bytes = 0
 }
@@ -29,14 +29,14 @@ async fn say_many(world: &World, what: &str, count: usize) {
         if proposed.iter().all(Result::is_ok) {
             return;
         }
-        // on a busy machine another node may be elected meanwhile: what became of the rest is known once all agree
+        // On a busy machine the leader may change. Once the replicas agree, retry the lines that are missing.
         world.agree().await;
         let ledger = &world.node(owner).ledger;
         open.retain(|line| ledger.get(line).is_none());
     }
 }
 
-/// Every node that made a checkpoint at `at` or took the snapshot of it has the same history up to there.
+/// Asserts that all nodes have the same history up to `at`.
 fn same_history(world: &World, at: sojourn_cluster::Position) {
     let histories = world.nodes.values().map(|node| {
         let chronicle = node.keeper.chronicle.lock();
@@ -88,14 +88,14 @@ fn a_follower_that_was_away_comes_back_by_snapshot_and_history() {
             back.ledger.applied_entries.load(Ordering::Relaxed) <= 30,
             "the rest came as state"
         );
-        // Only what it did not have: 500 lines, and the few barriers are no lines.
+        // Only the 500 missing lines are sent. Barriers add no history.
         let pieces = back.keeper.taken.load(Ordering::Relaxed);
         assert!((10..=11).contains(&pieces), "{pieces} pieces of history");
         for id in (1..=3).filter(|id| *id != owner) {
             crate::common::checkpoint(&world.node(id).group).await;
         }
         same_history(world, covered);
-        // What was installed is a checkpoint like any other: the node comes back from it.
+        // The node can restart from the installed snapshot, as from any checkpoint.
         world.kill(away).await;
         world.restart(away).await;
         world.agree().await;
@@ -151,7 +151,7 @@ fn a_snapshot_survives_broken_connections_and_keeps_its_pace() {
         let owner = world.owner().await;
         let away = owner % 3 + 1;
         world.kill(away).await;
-        // 8 MiB that do not pack well: one second at that pace.
+        // 8 MiB of poorly compressible data, which takes a second at the rate limit.
         let mut seed = 7_u64;
         for n in 0..64 {
             let mut text = format!("{n} ");
@@ -339,7 +339,7 @@ fn a_node_that_has_left_forgets_the_group_and_may_come_back() {
             say_many(world, &format!("without it, {round}"), 50).await;
             let owner = world.owner().await;
             world.node(owner).checkpoint_and_purge().await;
-            // What it has of history it keeps; its vote and its state are gone.
+            // The node rejoins with its history but no state.
             let node = world.nodes.get_mut(&leaver).expect("it runs");
             node.ledger = Ledger::new();
             node.keeper = Keeper::new(machine(&node.ledger), node.keeper.chronicle.clone());

@@ -1,4 +1,4 @@
-//! Three nodes with real sockets and real files: what is acknowledged is on a majority, and one of them owns.
+//! Replication and leadership, tested with real sockets and files.
 
 use crate::common::{soon, until};
 use crate::several::*;
@@ -20,7 +20,7 @@ fn what_is_proposed_is_on_all() {
         for proposed in futures::future::join_all(proposals).await {
             proposed.expect("applied");
         }
-        // Larger than what is sent at once.
+        // Larger than the size limit of a batch.
         let large = "x".repeat(3 << 20);
         world.say(&large).await;
         world.agree().await;
@@ -63,7 +63,7 @@ fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
             let term_now = term(world.node(owner)).expect("it owns");
             assert!(term_now > last_term, "each ownership has a term of its own");
             last_term = term_now;
-            // Each of them has a proposal in flight until one is not acknowledged.
+            // Each writer keeps proposing until a proposal fails.
             let mut writers = tokio::task::JoinSet::new();
             let (tell, mut acknowledgements) = tokio::sync::mpsc::unbounded_channel();
             for writer in 0..16 {
@@ -88,9 +88,9 @@ fn a_killed_owner_is_followed_by_another_and_nothing_acknowledged_is_lost() {
             drop(tell);
             for (text, error) in writers.join_all().await {
                 match error {
-                    // Given to the log before the kill.
+                    // Submitted to Raft before the kill.
                     ProposeError::Unknown { .. } => unknown.push(text),
-                    // Returned before proposing only: it is nowhere.
+                    // These errors guarantee that the entry is in no log.
                     ProposeError::NotOwner { .. } | ProposeError::Closed { .. } => {
                         refused.push(text);
                     }
@@ -141,7 +141,7 @@ fn the_leadership_is_given_to_a_voter_and_comes_back() {
             owner = target;
             world.say(&format!("round {round}")).await;
         }
-        // To itself: nothing to do.
+        // A transfer to the current owner does nothing.
         let group = &world.node(owner).group;
         group.transfer_to(owner, soon()).await.expect("it has it");
         let stranger = group.transfer_to(9, soon()).await.expect_err("no voter");
@@ -158,7 +158,7 @@ fn the_leadership_is_given_to_a_voter_and_comes_back() {
                 .contains(&format!("node {owner} leads")),
             "{not_mine}"
         );
-        // Whose history has gaps does not stand for election, and the owner stays.
+        // A replica with gaps in its history declines to lead, so the owner stays.
         world
             .node(other)
             .keeper
@@ -173,7 +173,7 @@ fn the_leadership_is_given_to_a_voter_and_comes_back() {
             "{refused}"
         );
         world.say("still").await;
-        // For one that lacks much nothing is closed: what is proposed meanwhile is taken at once.
+        // Proposals are still accepted while the transfer waits for a lagging target.
         world.wires.part(owner, other, true);
         for n in 0..70 {
             world.say(&format!("without it {n}")).await;
@@ -229,7 +229,7 @@ fn an_owner_in_a_minority_acknowledges_nothing_and_reads_nothing() {
         world.agree().await;
         let line = world.node(old).ledger.get("in the majority");
         assert_eq!(line.map(|l| l.first), Some(done.at));
-        // Unknown was the right word: it may be there or not, but at most once, and everywhere alike.
+        // The outcome was unknown, so the entry may have been applied, but at most once.
         let ghost = world.node(old).ledger.get("in the minority");
         assert!(ghost.is_none_or(|l| l.times == 1));
     });
@@ -337,7 +337,7 @@ fn a_replica_whose_history_has_gaps_votes_and_does_not_lead() {
         node.keeper
             .whole
             .store(false, std::sync::atomic::Ordering::Relaxed);
-        // It is looked at once a second.
+        // The history's completeness is checked once a second.
         until("it is known", || !node.group.campaigns()).await;
         world.kill(owner).await;
         // With one of three gone, the heir needs the vote of the other.
@@ -368,9 +368,9 @@ fn who_comes_back_listens_before_it_stands_for_election() {
         let group = world.node(back).group.clone();
         let before = world.node(owner).group.term();
         assert!(!group.campaigns(), "it has heard of no leader");
-        // There may be no leader: it does not listen forever.
+        // The node must stop waiting eventually, because there may be no leader.
         until("it may stand for election", || group.campaigns()).await;
-        // It has time to give up on the owner.
+        // Give the node time to conclude that the owner is gone.
         tokio::time::sleep(Duration::from_secs(1)).await;
         drop(group);
         for other in (1..=3).filter(|id| *id != back) {
@@ -466,7 +466,7 @@ fn all_three_come_back_from_their_logs() {
         world.say("after").await;
         world.agree().await;
         assert_eq!(world.node(1).ledger.len(), 21);
-        // One closes in order, and comes back.
+        // Restart one node gracefully.
         let owner = world.owner().await;
         world.node(owner).host.as_ref().expect("open").close().await;
         world.kill(owner).await;
@@ -485,7 +485,7 @@ fn a_node_that_is_not_heard_or_does_not_hear_changes_nothing_acknowledged() {
         world.say("before").await;
         let deaf = owner % 3 + 1;
         let epoch = world.node(owner).group.role().borrow().clone();
-        // It hears no other node, and all hear it: it must not unseat an owner that a majority follows.
+        // A node that can send but not receive must not unseat an owner that has a majority.
         for other in (1..=3).filter(|id| *id != deaf) {
             world.wires.hold(other, deaf, true);
         }

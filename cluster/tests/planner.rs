@@ -1,4 +1,4 @@
-//! Plans hold their bounds, move little, and what follows a plan that was carried out is nothing.
+//! Plans respect the load bounds, move few replicas, and leave nothing to do once applied.
 
 mod ring;
 
@@ -30,7 +30,7 @@ fn shards(layout: &Layout) -> impl Iterator<Item = ShardId> {
     (0..layout.shards()).map(ShardId)
 }
 
-/// How many replicas and how many shards to own each active node has.
+/// The number of replicas and of owned shards on each active node.
 fn loads(layout: &Layout, nodes: &[PlanNode]) -> [BTreeMap<NodeId, usize>; 2] {
     let active = nodes.iter().filter(|n| n.standing == Standing::Active);
     let active: Vec<NodeId> = active.map(|n| n.id).collect();
@@ -46,7 +46,7 @@ fn loads(layout: &Layout, nodes: &[PlanNode]) -> [BTreeMap<NodeId, usize>; 2] {
     ]
 }
 
-/// Each within a quarter of the average, rounded away from it.
+/// Whether every load is within 25% of the average, rounded outwards.
 fn is_even(loads: &BTreeMap<NodeId, usize>) -> bool {
     let (sum, count) = (loads.values().sum::<usize>(), loads.len());
     let most = (sum * 5).div_ceil(count * 4);
@@ -58,7 +58,7 @@ fn added(plan: &Plan) -> usize {
     plan.moves.iter().map(|m| m.add.len()).sum()
 }
 
-/// What must hold of every plan. `evenly`: whether zones leave the choice to be even.
+/// Checks the invariants of every plan. `evenly` says whether the zones allow an even load.
 fn check(
     before: &Layout,
     nodes: &[PlanNode],
@@ -95,7 +95,7 @@ fn check(
             prop_assert!(is_even(&load), "{:?}", load);
         }
     }
-    // The moves are what makes the one layout the other, each shard once.
+    // The moves lead to the target layout, and change each shard at most once.
     let mut now: Vec<Vec<NodeId>> = shards(before).map(|s| before.voters(s).to_vec()).collect();
     let mut moved = BTreeSet::new();
     for step in &made.moves {
@@ -115,7 +115,7 @@ fn check(
     }
     let version = before.version() + u64::from(!made.moves.is_empty());
     prop_assert_eq!(&Layout::new(version, now).expect("a layout"), &made.target);
-    // The same again gives the same, and carried out there is nothing left to do.
+    // Planning is deterministic, and planning again from the target gives no moves.
     prop_assert_eq!(&planned(before, nodes), made);
     let again = planned(&made.target, nodes);
     prop_assert!(again.is_empty(), "{:?}", again.moves);
@@ -123,7 +123,7 @@ fn check(
     Ok(())
 }
 
-/// Something that happens to the nodes of a cluster.
+/// A change to the cluster's nodes.
 #[derive(Debug, Clone)]
 enum Happens {
     Comes(u64),
@@ -141,7 +141,7 @@ fn happens() -> impl Strategy<Value = Happens> {
     ]
 }
 
-/// What would be of `before` if only those who may hold replicas stayed.
+/// The number of replicas that each active node holds in `before`.
 fn kept(before: &Layout, nodes: &[PlanNode]) -> BTreeMap<NodeId, usize> {
     let [held, _] = loads(before, nodes);
     held
@@ -180,7 +180,7 @@ proptest! {
             let made = planned(&layout, &all);
             check(&layout, &all, &made, zones == 1)?;
             if zones == 1 && made.stuck.is_empty() {
-                // Each replica that is lacking, and each that one node has above what all have, moves once.
+                // At most one move per missing replica, and one per replica above a node's even share.
                 let held = kept(&layout, &all);
                 let each = usize::from(layout.shards()) * made.replicas;
                 let lacking = each.saturating_sub(held.values().sum());
@@ -189,7 +189,7 @@ proptest! {
                 prop_assert!(added(&made) <= lacking + above, "{} added, {} lacked, {} above", added(&made), lacking, above);
             }
             layout = made.target;
-            // Who has nothing left and may not have anything is taken away.
+            // Remove the inactive nodes that hold no replicas.
             all.retain(|n| n.standing == Standing::Active || layout.shards_of(n.id).count() > 0);
         }
     }
@@ -205,7 +205,7 @@ proptest! {
         for step in &made.moves {
             prop_assert!(step.add.is_empty() || step.add == [count + 1], "{:?}", step);
         }
-        // And when it goes again, only what it had moves.
+        // When the node leaves again, only its replicas move.
         let mut without = nodes(count + 1);
         without[count as usize].standing = Standing::Draining;
         let back = planned(&made.target, &without);
@@ -231,7 +231,7 @@ proptest! {
 
 #[test]
 fn zones_keep_replicas_apart_and_cost_evenness_only_where_they_must() {
-    // A zone with one node only has a replica of every shard, for there are just three zones.
+    // With just three zones, a node that is alone in its zone holds a replica of every shard.
     let mut all = nodes(7);
     for node in &mut all {
         node.zone = ["a", "b", "b", "b", "c", "c", "c"][node.id as usize - 1].to_owned();

@@ -1,4 +1,4 @@
-//! What was acknowledged is there after a restart, a kill, a checkpoint and a purge.
+//! Acknowledged entries survive restarts, crashes, checkpoints and purges.
 
 use crate::common::*;
 use bytes::Bytes;
@@ -39,7 +39,7 @@ fn a_killed_host_keeps_what_it_acknowledged() {
             for n in 0..10 {
                 assert_eq!(say(&group, &format!("{round}/{n}")).await, 1);
             }
-            // Neither closed nor waited for: the runtime is dropped.
+            // Drop the runtime without closing the host.
         });
     }
 }
@@ -53,7 +53,7 @@ fn a_checkpoint_lets_the_log_go_and_a_restart_begins_there() {
             say(&group, &format!("line {n}")).await;
         }
         let covered = checkpoint(&group).await;
-        // A second one without news is the first.
+        // With no new entries, a second checkpoint returns the same position.
         assert_eq!(
             group.checkpoint_now().await.expect("done"),
             Ok(Some(covered))

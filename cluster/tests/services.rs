@@ -22,7 +22,7 @@ struct Node {
     _dir: TempDir,
 }
 
-/// A node whose health service says that a service named after the node is there.
+/// Starts a node whose health service reports a service named after the node.
 async fn node(id: NodeId, also: bool) -> Node {
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a socket");
     let port = listener.local_addr().expect("an address").port();
@@ -68,7 +68,7 @@ async fn other_services_are_reached_by_node_and_by_address() {
     one.transport.set_address(2, address(&two));
     let channel = one.transport.channel(2).expect("an address is known");
     assert!(is_there(channel, 2).await.expect("answered"));
-    // Frames go on beside it.
+    // Raft traffic still works on the same port.
     until("it is reached", || one.transport.figures().peers[0].up).await;
     // All callers share one connection: the frames have one, the services another.
     let calls = (0..100).map(|_| is_there(one.transport.channel(2).expect("known"), 2));
@@ -85,7 +85,7 @@ async fn other_services_are_reached_by_node_and_by_address() {
     );
     one.transport.set_address(2, None);
     assert!(one.transport.channel(2).is_err());
-    // Who has no id yet asks by address.
+    // A node that has no ID yet connects by address.
     let dialer = Dialer::new(&PeerConfig::default()).expect("settings");
     let there = address(&two).expect("an address");
     let channel = dialer.channel_to(&there).expect("an address");

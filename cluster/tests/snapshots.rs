@@ -1,4 +1,4 @@
-//! The stream of a snapshot between two nodes: its giver may give up at any point, and leaves nothing behind.
+//! A sender can abandon a snapshot at any point without leaking resources on the receiver.
 
 use crate::common::{SHARD, soon, until};
 use crate::several::*;
@@ -9,7 +9,7 @@ use sojourn_cluster::transport::{SnapshotAnswer, SnapshotOut, SnapshotPart, Tran
 use sojourn_proto::cluster as proto;
 use std::sync::Arc;
 
-/// Node 2, which has nothing but its connection to node 1.
+/// A bare transport that acts as node 2 and connects to node 1.
 async fn giver(world: &World) -> Arc<PeerTransport> {
     let transport = PeerTransport::bind(peer_config(2)).await;
     let transport = transport.expect("it listens");
@@ -53,7 +53,7 @@ async fn begun(giver: &PeerTransport) -> (SnapshotOut, SnapshotAnswer) {
     (out, answer.expect("no error"))
 }
 
-/// Waits until the next one is taken.
+/// Retries until node 1 accepts a new snapshot.
 async fn taken_again(giver: &PeerTransport) -> SnapshotOut {
     let deadline = soon();
     loop {
@@ -70,7 +70,7 @@ fn one_that_is_given_up_makes_room_for_the_next() {
         world.start(1, Part::Voter(vec![1])).await;
         world.say("before").await;
         let giver = giver(world).await;
-        // As openraft does it when the members change: the giving is just dropped.
+        // Drop the transfer, as openraft does when the membership changes.
         let (given_up, answer) = begun(&giver).await;
         assert!(matches!(answer, SnapshotAnswer::Wanted(_)), "{answer:?}");
         let (second, answer) = begun(&giver).await;
@@ -101,7 +101,7 @@ fn no_connection_stays_behind() {
                 let last = refused.answers.recv().await.expect("an answer");
                 assert!(matches!(last, Ok(SnapshotAnswer::Refused(_))), "{last:?}");
             }
-            // The other side ends it as well, though this one still holds it.
+            // The receiver closes the stream even though the sender keeps it open.
             let end = tokio::time::timeout_at(soon(), refused.answers.recv()).await;
             assert!(end.expect("it ends").is_none_or(|last| last.is_err()));
         }
@@ -120,7 +120,7 @@ fn one_that_is_given_up_while_its_parts_wait_makes_room_too() {
         let giver = giver(world).await;
         let (out, answer) = begun(&giver).await;
         assert!(matches!(answer, SnapshotAnswer::Wanted(_)), "{answer:?}");
-        // The taker's disk is slow: all parts have come before the first is stored.
+        // Simulate a slow disk on the receiver, so that all parts arrive before the first is stored.
         let chronicle = world.node(1).keeper.chronicle.clone();
         let (locked, wait) = std::sync::mpsc::channel();
         let (go, stopped) = std::sync::mpsc::channel::<()>();
@@ -142,7 +142,7 @@ fn one_that_is_given_up_while_its_parts_wait_makes_room_too() {
     });
 }
 
-/// A chunk as it is stored, not packed: check sum, how, length, body.
+/// Encodes an uncompressed chunk: checksum, compression flag, length and body.
 fn chunk(body: &[u8]) -> Bytes {
     let length = u32::try_from(body.len()).expect("it is small");
     let rest = [&[0], &length.to_le_bytes()[..], body].concat();

@@ -1,4 +1,4 @@
-//! TLS on the peer port: both sides show who they are, and who cannot is refused with the reason.
+//! Mutual TLS on the peer port. A peer that fails to authenticate is rejected with a reason.
 
 use crate::common::until;
 use crate::several::{Part, World, peer_config, world};
@@ -21,7 +21,6 @@ use tonic::service::Routes;
 use tonic_health::pb::HealthCheckRequest;
 use tonic_health::pb::health_client::HealthClient;
 
-/// Who issues certificates.
 struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 impl Authority {
@@ -38,7 +37,7 @@ impl Authority {
         self.issue_until(dir, name, 2100)
     }
 
-    /// The same, valid until this year begins.
+    /// Like `issue`, but the certificate expires at the start of `year`.
     fn issue_until(&self, dir: &Path, name: &str, year: i32) -> PeerTls {
         let mut params = CertificateParams::new(vec![name.to_owned()]).expect("names");
         params.not_after = rcgen::date_time_ymd(year, 1, 1);
@@ -88,7 +87,7 @@ impl Node {
         self.transport.local_addr().to_string()
     }
 
-    /// Waits until it says of the only other node that it cannot be reached for this reason.
+    /// Waits until this node reports its only peer as unreachable, with a reason that contains `words`.
     async fn cannot_reach(&self, words: &str) {
         let deadline = crate::common::soon();
         let mut reasons = std::collections::BTreeSet::new();
@@ -118,7 +117,7 @@ impl Node {
     }
 }
 
-/// Connects with TLS and no certificate, trusting `authority`; answers what the node says first.
+/// Connects over TLS without a client certificate, and returns the result of the first read.
 async fn without_certificate(to: &Node, authority: &Authority) -> std::io::Result<usize> {
     let mut roots = RootCertStore::empty();
     let root = CertificateDer::from_pem_slice(authority.0.pem().as_bytes()).expect("a certificate");
@@ -161,7 +160,7 @@ fn frames_snapshots_and_services_go_with_tls() {
         for node in world.nodes.values() {
             node.checkpoint_and_purge().await;
         }
-        // What it lacks is in no log any more.
+        // The missing entries have been purged, so the node needs a snapshot.
         world.restart(away).await;
         world.agree().await;
         assert_eq!(world.node(away).ledger.len(), 51);
@@ -178,12 +177,12 @@ async fn who_cannot_show_a_certificate_is_refused_with_the_reason() {
         .expect_err("refused");
     assert!(none.to_string().contains("CertificateRequired"), "{none}");
     until("it is counted", || one.transport.figures().strangers == 1).await;
-    // Of another authority: neither side trusts the other.
+    // With different authorities, neither side trusts the other.
     let two = Node::open(2, Some(other.issue(there.path(), "127.0.0.1"))).await;
     two.transport.set_address(1, Some(one.address()));
     two.cannot_reach("the other side's certificate is not accepted: UnknownIssuer")
         .await;
-    // It trusts both, and is trusted by none.
+    // This node trusts both authorities, but node 1 does not trust its certificate.
     let tls = other.issue(mixed.path(), "127.0.0.1");
     std::fs::write(&tls.ca, [other.0.pem(), authority.0.pem()].concat()).expect("written");
     let three = Node::open(3, Some(tls)).await;
@@ -195,7 +194,7 @@ async fn who_cannot_show_a_certificate_is_refused_with_the_reason() {
     let four = Node::open(4, Some(authority.issue(named.path(), "elsewhere.example"))).await;
     one.transport.set_address(4, Some(four.address()));
     one.cannot_reach("NotValidForName").await;
-    // In the other direction all is well, and services are let in as frames are.
+    // The other direction works, for both Raft traffic and additional services.
     four.transport.set_address(1, Some(one.address()));
     four.reaches().await;
     four.asks(1).await;
@@ -246,7 +245,7 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     two.transport.set_address(1, Some(one.address()));
     two.reaches().await;
     let figures = |node: &Node| node.transport.figures().tls.expect("with TLS");
-    // Broken: a certificate that does not belong to the key. A client that fails makes it look at once.
+    // Install a certificate that does not match the key. A failed handshake triggers an immediate reload.
     let cert = here.path().join("cert.pem");
     let good = std::fs::read(&cert).expect("read");
     std::fs::copy(there.path().join("cert.pem"), &cert).expect("written");
@@ -262,7 +261,7 @@ async fn certificates_are_renewed_without_a_restart_and_broken_ones_change_nothi
     std::fs::write(&cert, good).expect("written");
     without_certificate(&one, &old).await.expect_err("refused");
     until("it is whole again", || figures(&one).refused.is_none()).await;
-    // Everything is new, the authority too. What is connected stays so.
+    // Replace all the files, including the authority's. Existing connections stay open.
     new.issue(here.path(), "127.0.0.1");
     new.issue(there.path(), "127.0.0.1");
     until("both have looked", || {

@@ -1,4 +1,4 @@
-//! Tests of several nodes, in a binary of their own: nodes that starve elect again, so no work of other tests runs beside them.
+//! Multi-node tests. They have their own binary, because competing with other tests for the CPU would trigger elections.
 
 mod common;
 mod groups;

@@ -1,5 +1,5 @@
-//! A small world on simulated disks: many crashes, and after each everything acknowledged is there, once, at the
-//! position that was returned. Time is paused and everything random follows from the seed, which a failure names.
+//! Crashes a host on simulated disks repeatedly, and checks that each acknowledged entry survives exactly once, at its
+//! original position. Runs are deterministic, and a failure reports its seed.
 
 #[path = "../../chaos-tests/src/scale.rs"]
 mod scale;
@@ -62,7 +62,7 @@ impl World {
             .build();
         let runtime = runtime.expect("a runtime");
         runtime.block_on(self.live(round));
-        // The power goes: every task ends where it is.
+        // Simulate a power failure, which stops every task abruptly.
         drop(runtime);
         self.log.crash(&mut self.dice);
         self.checkpoints.crash(&mut self.dice);
@@ -104,7 +104,7 @@ impl World {
             groups.push((group, ledger));
         }
         if self.dice.once_in(4) {
-            // It may crash before anybody owns anything.
+            // Sometimes crash before any group has an owner.
             sleep(Duration::from_micros(self.dice.below(5000))).await;
             return;
         }
@@ -174,7 +174,7 @@ impl World {
     }
 }
 
-/// Proposes texts that are never proposed again, until the world ends.
+/// Proposes unique texts until the simulation stops.
 async fn propose(
     group: Group,
     name: String,
@@ -224,7 +224,7 @@ fn what_was_acknowledged_outlives_every_crash() {
         sum.from_log += seen.from_log;
         sum.purged += seen.purged;
     }
-    // A world in which nothing happens proves nothing.
+    // Check that the simulation exercised every recovery path.
     assert!(sum.acknowledged > 2000, "{sum:?}");
     assert!(
         sum.unknown > 10 && sum.from_checkpoint > 50 && sum.from_history > 3 && sum.from_log > 20,

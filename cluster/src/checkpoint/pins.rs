@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// How often each generation is held.
+/// A reference count for each pinned generation.
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Pins {
     held: Arc<Mutex<BTreeMap<u64, usize>>>,
@@ -17,7 +17,7 @@ pub(crate) struct Pins {
     last: Arc<AtomicU64>,
 }
 
-/// Holds some generations while it lives.
+/// Keeps generations pinned until it is dropped.
 #[derive(Debug)]
 pub(crate) struct Pin {
     pins: Pins,
@@ -45,7 +45,6 @@ impl Pins {
         Ok((number, pin))
     }
 
-    /// Holds generations that are there.
     pub(crate) fn hold(&self, numbers: impl IntoIterator<Item = u64>) -> Pin {
         let numbers: Vec<u64> = numbers.into_iter().collect();
         let mut held = self.held.lock();
@@ -59,7 +58,6 @@ impl Pins {
         }
     }
 
-    /// Whether nothing is held.
     pub(crate) fn is_free(&self) -> bool {
         self.held.lock().is_empty()
     }

@@ -9,7 +9,7 @@ use crate::id::GroupId;
 use bytes::Bytes;
 use std::sync::Arc;
 
-/// What has come so far.
+/// A partly received checkpoint.
 pub(crate) struct Received {
     store: Arc<dyn CheckpointStore>,
     group: GroupId,
@@ -18,7 +18,6 @@ pub(crate) struct Received {
 }
 
 impl Received {
-    /// Begins a new generation.
     pub(crate) fn begin(
         store: Arc<dyn CheckpointStore>,
         pins: &Pins,
@@ -67,7 +66,7 @@ impl Received {
         Ok(())
     }
 
-    /// Everything has come: makes it durable, and answers the manifest that names it. Blocks.
+    /// Verifies the chunk count and checksum, flushes the chunks, and returns their manifest. Blocks.
     pub(crate) fn end(
         self,
         cover: Cover,

@@ -16,20 +16,17 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The marker beside sled's files by which a running node asks that they be set aside when it is next opened.
+/// A marker file that causes the store to be set aside at the next start.
 const CORRUPT_MARK: &str = "damaged";
 
 /// A folder of checkpoints that could not be used and was renamed; nothing in it is read again.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SetAside {
-    /// Its new name.
     pub to: PathBuf,
-    /// Why.
     pub why: String,
 }
 
-/// Nothing is given to sled when the disk has less than this left: once a write of its own has found the disk full, its
-/// next flush may never return.
+/// Writes are rejected when less space than this is free. Once sled hits a full disk, its next flush may hang.
 const RESERVE_BYTES: u64 = 32 << 20;
 /// Values are read this many at a time.
 const READ_VALUES: usize = 64;
@@ -38,21 +35,19 @@ const READ_VALUES: usize = 64;
 /// It also keeps 256 pages in memory however small its cache is, one for each shard of its LRU list.
 const PIECE_BYTES: usize = 1_000;
 
-/// sled, open.
 struct Opened {
-    /// How often it has been opened.
+    /// Distinguishes this sled instance from earlier ones.
     number: u64,
     db: sled::Db,
     chunks: sled::Tree,
     manifests: sled::Tree,
 }
 
-/// Checkpoints of a node in sled.
 pub(crate) struct SledStore {
     /// `None` after a failure: sled then refuses everything until it is opened again.
     opened: RwLock<Option<Opened>>,
-    /// Of each group that has stored something since it was last flushed: in which opening it began to. If that is over,
-    /// it is gone.
+    /// For each group with unflushed writes, the sled instance that received the first of them. The writes are lost if that
+    /// instance has since failed.
     unflushed: Mutex<HashMap<GroupId, u64>>,
     cache_bytes: u64,
     dir: PathBuf,
@@ -66,7 +61,7 @@ fn chunk_key(group: GroupId, generation: u64, sequence: u32) -> [u8; 20] {
     key
 }
 
-/// The key of what follows the first piece of a chunk: the chunk's, and the number of the piece.
+/// The key for any piece of a chunk except the first: the chunk's key followed by the piece number.
 fn piece_key(chunk: &[u8; 20], piece: u32) -> [u8; 24] {
     let mut key = [0; 24];
     key[..20].copy_from_slice(chunk);
@@ -74,14 +69,14 @@ fn piece_key(chunk: &[u8; 20], piece: u32) -> [u8; 24] {
     key
 }
 
-/// The generation and the chunk of a key, and whether it is that of the chunk's first piece.
+/// Returns the generation, the chunk number, and whether this is the chunk's first piece.
 fn parse_key(key: &[u8]) -> Option<(u64, u32, bool)> {
     let generation = u64::from_be_bytes(key.get(8..16)?.try_into().ok()?);
     let sequence = u32::from_be_bytes(key.get(16..20)?.try_into().ok()?);
     matches!(key.len(), 20 | 24).then_some((generation, sequence, key.len() == 20))
 }
 
-/// A chunk as it is being read.
+/// A chunk that is being reassembled from its pieces.
 struct Reading {
     sequence: u32,
     first: sled::IVec,
@@ -98,7 +93,7 @@ impl Reading {
     }
 }
 
-/// Runs a call of sled; its errors and panics become faults.
+/// Calls sled, converting its errors and panics to faults.
 fn guarded<T>(doing: &str, call: impl FnOnce() -> sled::Result<T>) -> Result<T, StoreFault> {
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(Ok(value)) => Ok(value),
@@ -128,10 +123,10 @@ fn guarded<T>(doing: &str, call: impl FnOnce() -> sled::Result<T>) -> Result<T, 
 }
 
 impl SledStore {
-    /// Opens the checkpoints in `dir`, made if it is not there. What cannot be opened is set aside and reported.
+    /// Opens or creates the store in `dir`. A corrupt store is set aside and reported.
     ///
     /// # Errors
-    /// The file system refused, or another process has them open.
+    /// An I/O error occurs, or another process has the store open.
     pub(crate) fn open(
         dir: &Path,
         cache_bytes: u64,
@@ -178,7 +173,7 @@ impl SledStore {
         })
     }
 
-    /// Refuses before sled would find the disk full.
+    /// Fails if the disk is nearly full; see [`RESERVE_BYTES`].
     fn check_room(&self, doing: &str) -> Result<(), StoreFault> {
         let refused = |what: String| {
             Err(StoreFault {
@@ -230,7 +225,7 @@ impl SledStore {
     }
 }
 
-/// Openings in this process; what counts is only that no two have the same number.
+/// The source of unique numbers for sled instances.
 static OPENINGS: AtomicU64 = AtomicU64::new(0);
 
 fn open_sled(dir: &Path, cache_bytes: u64) -> Result<Opened, StoreFault> {
@@ -312,7 +307,7 @@ impl CheckpointStore for SledStore {
         let opening = self.with("flushing the checkpoints", |open| {
             let begun = self.unflushed.lock().clone();
             open.db.flush()?;
-            // of others only what had been stored before the flush began
+            // Other groups count as flushed only if they wrote before the flush started.
             let mut unflushed = self.unflushed.lock();
             unflushed.retain(|other, number| {
                 *other == group || *number != open.number || !begun.contains_key(other)
@@ -358,7 +353,7 @@ impl CheckpointStore for SledStore {
         let mut from = Bound::Included(sled::IVec::from(&chunk_key(group, generation, first)));
         let last = sled::IVec::from(&chunk_key(group, generation, u32::MAX));
         let mut reading: Option<Reading> = None;
-        // A few at a time: an iterator may not outlive the call, for a failure closes sled.
+        // Read in batches. An iterator must not outlive the call, because a failure closes sled.
         loop {
             let range = (from, Bound::Included(last.clone()));
             let values: Vec<(sled::IVec, sled::IVec)> = self.with("reading chunks", |open| {
@@ -401,7 +396,7 @@ impl CheckpointStore for SledStore {
         self.with("listing generations", |open| {
             let mut numbers = Vec::new();
             let mut from = chunk_key(group, 0, 0);
-            // One look per generation, not one per chunk.
+            // Seek once per generation instead of scanning every chunk.
             while let Some(found) = open
                 .chunks
                 .range(from..=chunk_key(group, u64::MAX, u32::MAX))
@@ -447,7 +442,7 @@ impl CheckpointStore for SledStore {
     }
 
     fn used_bytes(&self) -> u64 {
-        // Looked at for a metric, so it neither closes sled nor opens it.
+        // Reading a metric must not close or reopen sled.
         match &*self.opened.read() {
             Some(open) => {
                 guarded("measuring the checkpoints", || open.db.size_on_disk()).unwrap_or(0)

@@ -9,26 +9,26 @@ use crate::types::SnapshotHandle;
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// While it lives the replica makes no checkpoint: its durable history stands still, and its log keeps what follows.
+/// Blocks the replica's checkpoints until dropped, so that its durable history is stable and later entries stay in the log.
 pub struct HeldCheckpoint<'a> {
     group: &'a Group,
     _one: tokio::sync::MutexGuard<'a, ()>,
 }
 
-/// A checkpoint, which stays in the store while this lives, and entries behind it.
+/// A pinned checkpoint and the log entries after it.
 pub struct Export {
-    /// What the chunks cover.
+    /// The checkpoint's position.
     pub at: Position,
-    /// What follows.
+    /// The entries after `at`.
     pub entries: VecDeque<MachineEntry>,
     group: GroupId,
     handle: SnapshotHandle,
-    /// Generations, with their chunks that were not read yet.
+    /// The range of unread chunks in each generation.
     unread: VecDeque<(u64, Range<u32>)>,
 }
 
 impl Group {
-    /// Holds checkpoints up, those of the other groups too if one of this group is due: for moments only.
+    /// Blocks this group's checkpoints. Release it quickly: if one is due, the other groups' checkpoints queue behind it.
     pub async fn hold_checkpoint(&self) -> HeldCheckpoint<'_> {
         HeldCheckpoint {
             group: self,
@@ -71,10 +71,7 @@ impl HeldCheckpoint<'_> {
 }
 
 impl Export {
-    /// The next chunk, as the machine gave it. Blocks.
-    ///
-    /// # Errors
-    /// It is missing or damaged.
+    /// Reads, verifies and decompresses the next chunk. Blocks.
     pub fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, String> {
         while let Some((generation, chunks)) = self.unread.front_mut() {
             let Some(wanted) = chunks.next() else {
@@ -89,7 +86,7 @@ impl Export {
                 wanted,
                 &mut |number, chunk| {
                     found = (number == wanted).then(|| checkpoint::unpack(chunk));
-                    // an error is the way to stop reading
+                    // Returning an error stops the read after one chunk.
                     Err(StoreFault {
                         what: missing(),
                         damaged: false,

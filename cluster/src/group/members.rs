@@ -13,48 +13,34 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use tokio::time::Instant;
 
-/// Who belongs to a group, as this node knows it; on the owner, as it is.
+/// This node's view of a group's membership. Only the owner's view is authoritative.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Members {
-    /// Who votes; while it changes, every node that votes before or after.
+    /// During a change, this includes both the old and the new voters.
     pub voters: BTreeSet<NodeId>,
-    /// Who only listens.
     pub learners: BTreeSet<NodeId>,
-    /// The entry that says so; `None` before the first.
+    /// The position of the membership entry, if there is one yet.
     pub at: Option<Position>,
-    /// A change of voters is under way.
+    /// Whether a change of voters (joint consensus) is in progress.
     pub changing: bool,
-    /// Who votes when that change has ended; empty without one.
+    /// The voters after the change in progress. Empty if there is no change.
     pub target: BTreeSet<NodeId>,
 }
 
-/// Why a change of members was not made, or may not have been.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum MemberError {
     /// This node does not own the group. Nothing was changed.
     #[error("this node does not own the group{}", match leader { Some(n) => format!("; node {n} leads it"), None => "; its leader is unknown".to_owned() })]
-    NotOwner {
-        /// Who leads, as far as is known.
-        leader: Option<NodeId>,
-    },
+    NotOwner { leader: Option<NodeId> },
     /// The group is closed on this node. Nothing was changed.
     #[error("the group is closed on this node: {reason}")]
-    Closed {
-        /// Why.
-        reason: String,
-    },
-    /// The change makes no sense now. Nothing was changed.
+    Closed { reason: String },
+    /// The change is invalid in the current state. Nothing was changed.
     #[error("{why}")]
-    Refused {
-        /// What was found and what is expected.
-        why: String,
-    },
+    Refused { why: String },
     /// The change was started and may still take effect; see [`Group::members`].
     #[error("outcome unknown: {why}")]
-    Unknown {
-        /// What happened.
-        why: String,
-    },
+    Unknown { why: String },
 }
 
 impl From<ProposeError> for MemberError {
@@ -78,7 +64,6 @@ fn refused(why: String) -> MemberError {
 }
 
 impl Group {
-    /// Who belongs to the group, as far as this node knows.
     pub fn members(&self) -> Members {
         let metrics = self.inner.raft.metrics();
         let stored = metrics.borrow().membership_config.clone();
@@ -99,17 +84,17 @@ impl Group {
         }
     }
 
-    /// The same, once it is known: in the first moments after opening a group seems to have none. Of a group that was
-    /// neither begun here nor informed of its members it never is: the caller bounds the wait.
+    /// Waits for the membership, which appears empty just after opening. This never resolves on a node that is not added to
+    /// the group, so the caller must set a timeout.
     pub async fn known_members(&self) -> Members {
         let mut metrics = self.inner.raft.metrics();
         let known = metrics.wait_for(|m| m.membership_config.voter_ids().next().is_some());
-        // closed before it was known: then it stays as it is
+        // If the group closes first, return the empty membership.
         drop(known.await);
         self.members()
     }
 
-    /// Up to where each other member has the log, as the owner knows it; empty elsewhere. `None`: not known yet.
+    /// The last entry replicated to each other member, if known. Empty unless this node leads.
     pub fn progress(&self) -> BTreeMap<NodeId, Option<Position>> {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow();
@@ -122,9 +107,6 @@ impl Group {
 
     /// Adds `node` as a learner, which receives the log or a snapshot, and returns the change's position in the log. The
     /// node does not have to be reachable. An existing member keeps its role.
-    ///
-    /// # Errors
-    /// As for [`MemberError`].
     pub async fn add_learner(
         &self,
         node: NodeId,
@@ -140,7 +122,7 @@ impl Group {
     /// position of the change's last step.
     ///
     /// # Errors
-    /// As for [`MemberError`]. After `Unknown` the group may be between the two sets: the same call finishes it.
+    /// After `Unknown`, the group may be in joint consensus. Repeating the call completes the change.
     pub async fn change_voters(
         &self,
         voters: BTreeSet<NodeId>,
@@ -169,10 +151,6 @@ impl Group {
         written(deadline, changing).await
     }
 
-    /// Takes a listener out of the group.
-    ///
-    /// # Errors
-    /// As for [`MemberError`].
     pub async fn remove_learner(
         &self,
         node: NodeId,
@@ -194,7 +172,7 @@ impl Group {
         written(deadline, removing).await
     }
 
-    /// Waits until `node` has everything that this owner had in its log when this was called. Answers that position.
+    /// Waits until `node` has replicated every entry that is in the log now, and returns that position.
     ///
     /// # Errors
     /// `Unknown` when it has not by the `deadline`; `NotOwner` when this node no longer leads; `Refused` when the node
@@ -244,13 +222,13 @@ impl Group {
     }
 }
 
-/// Waits for a change; what is not known to be made, or known not to be, is unknown.
+/// Waits for a membership change. Anything but a definite success or rejection is `Unknown`.
 async fn written(
     deadline: Instant,
     change: impl Future<Output = Written> + Send + 'static,
 ) -> Result<Position, MemberError> {
     let unknown = |why: String| MemberError::Unknown { why };
-    // A task of its own: a change of voters has two steps, and goes on when nobody waits any more.
+    // A change of voters has two steps. Spawn it so that it finishes even if the caller stops waiting.
     match tokio::time::timeout_at(deadline, tokio::spawn(change)).await {
         Ok(Ok(Ok(written))) => Ok(written.log_id.into()),
         Ok(Ok(Err(RaftError::APIError(ClientWriteError::ChangeMembershipError(error))))) => {

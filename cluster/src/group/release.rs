@@ -16,7 +16,7 @@ impl Group {
             if Instant::now() >= until {
                 return Err("its log is still being sent to another node".to_owned());
             }
-            // openraft purges only what a snapshot that it knows of covers.
+            // openraft only purges entries that are covered by a snapshot it has registered.
             let snapshot = inner.raft.metrics().borrow().snapshot;
             let triggered = if snapshot.is_some_and(|snapshot| snapshot.index >= index) {
                 inner.raft.trigger().purge_log(index).await

@@ -16,41 +16,33 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// What this node is to a group.
+/// This node's role in a group.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Role {
-    /// It follows, listens, stands for election, or leads and no majority answers it.
-    Follower {
-        /// Who leads, as far as is known.
-        leader: Option<NodeId>,
-    },
-    /// It leads, but its barrier is not applied yet: nothing may be decided.
+    /// A follower, learner or candidate, or a leader that has lost contact with the majority.
+    Follower { leader: Option<NodeId> },
+    /// A leader whose barrier has not been applied yet. It must not make decisions.
     Leading,
-    /// It owns the group: its barrier, proposed since it last became leader, is applied.
+    /// A leader that has applied the barrier of its current leadership.
     Owner {
-        /// The term of its leadership.
         term: u64,
-        /// This node.
         node: NodeId,
-        /// Unique in this process: no two times of owning any group have the same.
+        /// Identifies this leadership uniquely among all groups in this process.
         epoch: u64,
     },
-    /// The replica has stopped; it does not come back in this process.
-    Closed {
-        /// Why.
-        reason: String,
-    },
+    /// The replica has stopped. This role is final.
+    Closed { reason: String },
 }
 
-/// A barrier that failed is proposed again this much later, while this node still leads.
+/// The delay before a leader retries a failed barrier.
 const BARRIER_RETRY: Duration = Duration::from_millis(50);
 
-/// How often a leader looks whether a majority still answers it.
+/// How often a leader checks that it is still in contact with a majority.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 type BarrierFuture = Pin<Box<dyn Future<Output = Option<LogId>> + Send>>;
 
-/// Proposes a barrier that is this leadership's own; answers where it was applied.
+/// Proposes a barrier that is unique to this leadership, and returns its position once it is applied.
 fn barrier(raft: Raft, epoch: u64, after: Duration) -> BarrierFuture {
     let mut nonce = Vec::with_capacity(17);
     nonce.push(format::FORMAT);
@@ -71,7 +63,7 @@ fn barrier(raft: Raft, epoch: u64, after: Duration) -> BarrierFuture {
     })
 }
 
-/// Follows openraft's idea of who leads, and makes of it who owns.
+/// Publishes the group's [`Role`] as openraft's leadership changes.
 pub(super) async fn watch_role(inner: Arc<GroupInner>) {
     static EPOCHS: AtomicU64 = AtomicU64::new(1);
     let mut metrics = inner.raft.server_metrics();
@@ -113,7 +105,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
         }
         let again = tokio::select! {
             biased;
-            // An idle group would not notice by itself that nothing can be written any more.
+            // An idle group would not otherwise notice that the log has failed.
             _ = failed.wait_for(Option::is_some) => false,
             changed = metrics.changed() => changed.is_ok(),
             applied = next(&mut waiting) => {
@@ -122,7 +114,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
                         inner.role.send_replace(Role::Owner { term, node, epoch });
                         None
                     }
-                    // Lost, or applied under another leadership: this one needs its own.
+                    // The barrier was lost or applied under another leadership, so propose a new one.
                     _ => Some(barrier(inner.raft.clone(), epoch, BARRIER_RETRY)),
                 };
                 true
@@ -142,7 +134,7 @@ pub(super) async fn watch_role(inner: Arc<GroupInner>) {
     });
 }
 
-/// The barrier that is waited for; never, if there is none.
+/// Waits for the pending barrier. Never resolves if there is none.
 async fn next(waiting: &mut Option<BarrierFuture>) -> Option<LogId> {
     match waiting {
         Some(applied) => applied.await,
@@ -150,7 +142,7 @@ async fn next(waiting: &mut Option<BarrierFuture>) -> Option<LogId> {
     }
 }
 
-/// The (term, node) of this node's leadership, or who else leads.
+/// Returns `(term, node)` if this node leads. Otherwise the error holds the leader, if known.
 fn leadership(
     metrics: &RaftServerMetrics<NodeId, openraft::EmptyNode>,
     node: NodeId,

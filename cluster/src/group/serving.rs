@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::time::Instant;
 
-/// While it lives, this replica does not stand for election.
+/// Prevents this replica from standing for election until it is dropped.
 pub(crate) struct HeldBack {
     inner: Arc<GroupInner>,
 }
@@ -29,10 +29,10 @@ impl Drop for HeldBack {
 }
 
 impl GroupInner {
-    /// A replica whose history has gaps would make an owner that cannot answer: it votes, and that is all. One that has
-    /// less than an earlier replica on this node had might lead without entries that were acknowledged.
+    /// Updates whether this replica may stand for election. With gaps in its history it could not answer queries, and with
+    /// a shorter log than a deleted replica on this node it might lack acknowledged entries. In both cases it only votes.
     pub(super) fn campaign_if_whole(&self) {
-        // One at a time, or an older result could be set last.
+        // Hold the lock throughout, so that a stale result cannot overwrite a newer one.
         let mut campaigns = self.campaigns.lock();
         *campaigns = self.held_back.load(Ordering::Acquire) == 0
             && !self.is_listening.load(Ordering::Acquire)
@@ -43,13 +43,12 @@ impl GroupInner {
 
     pub(super) fn is_whole(&self) -> bool {
         let machine = self.replica.machine();
-        // A machine that panicked here has other troubles, and does not become owner.
+        // A state machine that panics must not become the owner.
         guarded(&*machine, |m| Ok(m.history_is_whole())).unwrap_or(false)
     }
 }
 
 impl Group {
-    /// Answers another member's question.
     pub(crate) async fn answer(&self, from: NodeId, body: FrameBody) -> FrameBody {
         if self.inner.log.waits() && !matches!(body, FrameBody::RollCall(_)) {
             return refused("it is installing a snapshot".to_owned());
@@ -116,8 +115,8 @@ impl Group {
         Ok(wire::vote_answer(&answer))
     }
 
-    /// The vote of this node's leadership, when a majority has just confirmed it. openraft's followers refuse to vote
-    /// while they hear of a leader; its leader does not, and a node that only cannot hear would unseat it.
+    /// Returns this leader's vote if a majority has just confirmed it. openraft's followers reject candidates while they
+    /// hear from a leader, but the leader does not, so a node that merely cannot receive messages would unseat it.
     fn leads_undisputed(&self, candidate: NodeId) -> Option<Vote> {
         if *self.inner.transferring.borrow() == Some(candidate) {
             return None;
@@ -164,7 +163,7 @@ impl Group {
         self.vote().leader_id.term
     }
 
-    /// As long as the answer lives, this replica does not stand for election.
+    /// Prevents this replica from standing for election until the guard is dropped.
     pub(crate) fn hold_back(&self) -> HeldBack {
         self.inner.held_back.fetch_add(1, Ordering::AcqRel);
         self.inner.campaign_if_whole();
@@ -173,12 +172,12 @@ impl Group {
         }
     }
 
-    /// Looks again whether history is complete.
+    /// Rechecks whether this replica may stand for election.
     pub(crate) fn campaign_if_whole(&self) {
         self.inner.campaign_if_whole();
     }
 
-    /// Has openraft install a snapshot that has arrived; answers the highest vote that this node knows.
+    /// Installs a received snapshot, and returns the highest vote that this node has seen.
     pub(crate) async fn install(
         &self,
         vote: Vote,

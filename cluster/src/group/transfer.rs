@@ -15,9 +15,9 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// Beyond a lease, for timers that tick.
+/// A margin added to the lease to allow for timer granularity.
 const TICK: Duration = Duration::from_millis(20);
-/// The voter is asked again after this long, while the deadline has not passed.
+/// The delay before asking the target to lead again.
 const ASK_AGAIN: Duration = Duration::from_millis(100);
 /// How long to wait for an election that has started.
 const ELECTED_WITHIN: Duration = Duration::from_millis(500);
@@ -26,59 +26,41 @@ const ELECTED_WITHIN: Duration = Duration::from_millis(500);
 const SILENT_FOR: Duration = Duration::from_millis(600);
 /// A transfer waits for up to six writes in a row, each of which may queue behind another.
 const WRITES: u32 = 12;
-/// With more voters than this, this node's vote and the other's are no majority.
+/// The largest group in which the leader and the target form a majority by themselves.
 const TWO_DECIDE: usize = 3;
-/// A voter that lacks no more entries than this has them in a moment.
+/// A voter within this many entries of the leader counts as nearly caught up.
 const NEAR: u64 = 64;
 /// Nothing is proposed for at most this long, plus the time for any silence and for slow writes.
 const CLOSED_WITHIN: Duration = Duration::from_secs(1);
 
-/// Why the leadership was not given to another node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TransferError {
-    /// This node does not own the group.
     #[error("this node does not own the group{}", match leader { Some(n) => format!("; node {n} leads it"), None => "; its leader is unknown".to_owned() })]
-    NotOwner {
-        /// Who leads, as far as is known.
-        leader: Option<NodeId>,
-    },
-    /// The other node cannot lead.
+    NotOwner { leader: Option<NodeId> },
+    /// The target is not a voter.
     #[error("node {node} is not a voter in the group; the voters are {voters:?}")]
     NoVoter {
-        /// The node.
         node: NodeId,
-        /// Who votes.
         voters: BTreeSet<NodeId>,
     },
-    /// Another transfer, or a change of members, is under way.
+    /// Another transfer or a membership change is in progress.
     #[error("{why}; try again later")]
-    Busy {
-        /// What is under way.
-        why: String,
-    },
-    /// The other node does not want to lead, or cannot now.
+    Busy { why: String },
+    /// The target declined to lead.
     #[error("node {node} refused: {why}")]
-    Refused {
-        /// The node.
-        node: NodeId,
-        /// Its reason.
-        why: String,
-    },
-    /// Another node was elected.
+    Refused { node: NodeId, why: String },
+    /// A node other than the target was elected.
     #[error("node {leader} was elected instead")]
-    Elsewhere {
-        /// Who leads now.
-        leader: NodeId,
-    },
-    /// It has not come about before the deadline. This node owns the group still, or another was elected.
+    Elsewhere { leader: NodeId },
+    /// The deadline passed. This node may or may not still own the group.
     #[error("not transferred before the deadline: {why}")]
     Late {
-        /// What was waited for last.
+        /// The step that timed out.
         why: String,
     },
 }
 
-/// Proposals are refused while it lives.
+/// Proposals are rejected until this guard is dropped.
 struct HandingOver<'a> {
     inner: &'a GroupInner,
     silent: bool,
@@ -98,7 +80,7 @@ impl GroupInner {
         self.settings.assessment.lock().delay_with(heir) * WRITES
     }
 
-    /// From when on this leader votes for another: not within the lease of the vote that made it leader.
+    /// The earliest time at which this leader can vote for another node, which is when its own election's lease expires.
     fn votes_from(&self) -> Instant {
         let lease = Duration::from_millis(self.raft.config().election_timeout_max);
         *self.led_since.lock() + lease + TICK
@@ -107,21 +89,20 @@ impl GroupInner {
 
 /// How a node answered the request to lead.
 enum LeadReply {
-    /// It stands for election.
     Campaigns,
-    /// Not yet, or it could not be asked: why.
+    /// The target is not ready or is unreachable, so the request can be retried.
     NotYet(String),
-    /// It will not: why.
+    /// The target declined, which ends the transfer.
     Refuses(String),
 }
 
 impl Group {
-    /// To whom the leadership is being transferred, now and whenever it changes: nothing is proposed here meanwhile.
+    /// Watches the target of the leadership transfer in progress. Proposals are rejected during a transfer.
     pub fn transferring(&self) -> watch::Receiver<Option<NodeId>> {
         self.inner.transferring.subscribe()
     }
 
-    /// Whether a member lacks so little of the log that it has it in a moment; the owner knows.
+    /// Whether a member has nearly caught up with the log. Always false unless this node leads.
     pub fn is_near(&self, node: NodeId) -> bool {
         let inner = &*self.inner;
         let last = inner.log.last().map_or(0, |id| id.index);
@@ -145,12 +126,9 @@ impl Group {
         }
     }
 
-    /// Gives the leadership to `node`, a voter, once it has nearly the whole log: until `deadline` that is waited for.
-    /// Then, for about a second (longer on slow disks), nothing is proposed here (`NotOwner`, naming it); what was proposed before is
-    /// applied first. Returns when this node follows it.
-    ///
-    /// # Errors
-    /// As for [`TransferError`]; whichever node leads then, no entry is lost.
+    /// Transfers the leadership to the voter `node`, waiting until `deadline` for it to nearly catch up. Proposals in
+    /// flight are applied first. New ones fail with `NotOwner`, naming `node`, for about a second (longer on slow disks).
+    /// Returns once this node is a follower. A failed transfer loses no entries.
     pub async fn transfer_to(&self, node: NodeId, deadline: Instant) -> Result<(), TransferError> {
         let inner = &*self.inner;
         match &*inner.role.borrow() {
@@ -178,7 +156,7 @@ impl Group {
             let why = "it has been the leader for less than one lease period".to_owned();
             return Err(TransferError::Late { why });
         }
-        // Before anything is refused: these can only be waited for.
+        // Do the unavoidable waiting first, while proposals are still accepted.
         tokio::time::sleep_until(inner.votes_from()).await;
         if tokio::time::timeout_at(deadline, self.near(node))
             .await
@@ -219,7 +197,7 @@ impl Group {
         }
     }
 
-    /// `silent`: the others must not hear of this leader for a lease, so that they vote for another.
+    /// If `silent`, heartbeats stop for one lease so that the other voters are free to vote for the target.
     async fn hand_over(
         &self,
         node: NodeId,
@@ -254,7 +232,7 @@ impl Group {
             if let Some(last) = ready {
                 tokio::time::sleep_until(inner.votes_from()).await;
                 if silent {
-                    // All begin to wait at the same time.
+                    // A final heartbeat makes all leases expire together.
                     let sent = inner.raft.trigger().heartbeat().await;
                     inner.raft.runtime_config().heartbeat(false);
                     if sent.is_err() {
@@ -294,7 +272,7 @@ impl Group {
                 return Err(TransferError::NotOwner { leader: None });
             }
         }
-        // On return this node shows the new leader.
+        // Make sure that the published role has changed before returning.
         let mut role = inner.role.subscribe();
         let followed = role.wait_for(|role| !matches!(role, Role::Owner { .. } | Role::Leading));
         followed

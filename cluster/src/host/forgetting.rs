@@ -13,30 +13,25 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a closed group is waited for to be let go of, a checkpoint that is being written included.
+/// How long to wait for a closed group to be released, including any checkpoint in progress.
 const LET_GO_WITHIN: Duration = Duration::from_secs(30);
-/// Who lets go says nothing, so it is looked for this often.
+/// The polling interval during that wait.
 const LOOK_EVERY: Duration = Duration::from_millis(5);
 
 impl Host {
-    /// Closes a group; the others go on. Its log and its checkpoints stay, and it can be opened again. A group that is
-    /// not open is closed already. Must not be called while another call on the group is under way, or it waits for
-    /// that one for some seconds.
+    /// Closes a group if it is open, keeping its log and checkpoints so that it can be reopened. Avoid calling this while
+    /// another call on the group is in progress, because it then waits for up to several seconds.
     ///
     /// # Errors
-    /// `Busy`, while it is being opened or closed elsewhere, or when a checkpoint or snapshot of it does not end within
-    /// 30 s; it takes no part any more then, and the same call again goes on.
+    /// `Busy` if another caller is opening or closing the group, or if a checkpoint or snapshot is still running after 30
+    /// s. In the latter case the replica has stopped, and repeating the call finishes closing it.
     pub async fn close_group(&self, id: GroupId) -> Result<(), ForgetError> {
         let opening = self.shared.take_up(id)?;
         opening.close().await
     }
 
-    /// Closes a group and durably marks it as one that is being forgotten: it cannot be opened until
-    /// [`Host::forget_group`] has ended. For who has something of its own to delete first. The caller answers for the
-    /// same as there.
-    ///
-    /// # Errors
-    /// As [`Host::close_group`]; a host that has stopped.
+    /// Closes a group and durably marks it for deletion, so that the caller can delete its own data first. The group cannot
+    /// be opened until [`Host::forget_group`] completes, and the same precondition applies.
     pub async fn mark_forgotten(&self, id: GroupId) -> Result<(), ForgetError> {
         let opening = self.shared.take_up(id)?;
         opening.close().await?;
@@ -51,22 +46,18 @@ impl Host {
         groups
     }
 
-    /// Closes a group and durably deletes its log and its checkpoints; of the machine's own history nothing is touched. Of
-    /// a group that is not there, nothing is left to delete. [`Host::join_group`] begins it again later; a few bytes
-    /// stay that say up to where its log went and how it voted last, for an old member may still count on both.
+    /// Closes a group and durably deletes its log and checkpoints, if any, but not the state machine's history. Its last
+    /// vote and log position are kept, because other members may still rely on them. [`Host::join_group`] can rejoin it
+    /// later.
     ///
-    /// Restartable: after an error or a crash the same call goes on, and until it has ended the group cannot be opened
-    /// ([`crate::OpenError::HalfForgotten`]); [`Host::stored_groups`] still names it.
+    /// After an error or a crash, repeating the call resumes the deletion. Until then, [`Host::stored_groups`] lists the
+    /// group and opening it fails with [`crate::OpenError::HalfForgotten`].
     ///
-    /// The caller answers for it that this node has been removed from the group, by a change that is committed
-    /// ([`crate::Group::change_voters`], [`crate::Group::remove_learner`]): its log no longer counts for the majorities
-    /// that it was part of. Acknowledged entries could be lost.
-    ///
-    /// # Errors
-    /// As [`Host::close_group`]; a log that cannot be read; the checkpoint store refused; a host that has stopped.
+    /// The caller must ensure that this node's removal from the group is committed ([`crate::Group::change_voters`],
+    /// [`crate::Group::remove_learner`]). Otherwise acknowledged entries could be lost.
     pub async fn forget_group(&self, id: GroupId) -> Result<(), ForgetError> {
         let opening = self.shared.take_up(id)?;
-        // A task of its own: what has begun goes on when nobody waits any more.
+        // Spawn the deletion so that it finishes even if the caller stops waiting.
         let forgetting = tokio::spawn(async move {
             opening.close().await?;
             opening.forget().await
@@ -90,7 +81,7 @@ impl Shared {
 }
 
 impl Opening {
-    /// Closes the group if it is open. It stays known until nothing uses it, so that nobody opens it beside.
+    /// Closes the group if it is open. It stays registered until it is released, so that it cannot be opened twice.
     async fn close(&self) -> Result<(), ForgetError> {
         let Some(group) = self.shared.group(self.id) else {
             return Ok(());
@@ -106,8 +97,8 @@ impl Opening {
             }
             tokio::time::sleep(LOOK_EVERY).await;
         }
-        // A Raft that ended by itself waits no more for what it has asked of the log: written after the group is opened again,
-        // it would take away what is read there. Refused, there is no log any more, and the host says so.
+        // Drain the writer. A Raft instance that stopped by itself may have left writes queued, which could remove entries
+        // after the group is reopened. If this fails, the host reports the failure.
         drop(self.shared.writer.write_and_wait([]).await);
         self.shared.groups.lock().remove(&self.id);
         Ok(())
@@ -125,8 +116,8 @@ impl Opening {
         marked.map_err(ForgetError::Failed)
     }
 
-    /// Deletes what is stored of a closed group. A mark first, so that what is half deleted is never taken for whole;
-    /// the log, which has the mark, last.
+    /// Deletes a closed group's data. A marker is written first, so that a partly deleted group is never opened. The log
+    /// holds the marker, so it is deleted last.
     async fn forget(&self) -> Result<(), ForgetError> {
         self.mark().await?;
         let (shared, group) = (&*self.shared, self.id);

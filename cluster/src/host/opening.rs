@@ -18,19 +18,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// For each rank, how long it is waited for the ones before to begin a new group.
+/// How long a voter waits, per rank, for a preferred voter to initialise a new group.
 const BEGIN_AFTER: Duration = Duration::from_secs(1);
 
 impl Host {
-    /// Opens a group, for the first time with `voters`, the preferred owner first. Answers when everything that is
-    /// known to be committed is applied.
+    /// Opens a group, and returns once all entries known to be committed are applied. A new group is created with `voters`,
+    /// the preferred owner first.
     ///
-    /// A new group may be opened on all its voters, in any order and at the same time, if each is given the same ones. One
-    /// that this node has forgotten is not new: it waits to be added, as with [`Host::join_group`].
+    /// The voters may open a new group concurrently or in any order, provided that they all pass the same list. A group
+    /// that this node has deleted is not created again: it waits to be added, as with [`Host::join_group`].
     ///
     /// # Errors
-    /// Damaged data; a machine that cannot take back its state or replay its log; a group that is open already, or being
-    /// closed; one that is half forgotten; a host that has stopped.
+    /// The data is corrupt, the state machine cannot recover, the host has stopped, or the group is already open, closing
+    /// or partly deleted.
     pub async fn open_group(
         &self,
         id: GroupId,
@@ -52,11 +52,8 @@ impl Host {
         self.open_as(id, machine, rank, voters).await
     }
 
-    /// Opens a group to which this node is to be added, or was: a new one is not begun, but waits to be added by its
-    /// owner ([`Group::add_learner`]). `rank`: which place it has among the voters, the preferred owner first.
-    ///
-    /// # Errors
-    /// As [`Host::open_group`].
+    /// Opens a replica without creating the group. A new replica waits for the owner to call [`Group::add_learner`]. `rank`
+    /// is its position among the voters, where 0 is the preferred owner.
     pub async fn join_group(
         &self,
         id: GroupId,
@@ -66,8 +63,8 @@ impl Host {
         self.open_as(id, machine, rank, Vec::new()).await
     }
 
-    /// `voters`: with whom a new group begins; empty, when it is not begun here.
-    /// Boxed, so that openraft is compiled here and not again in each crate that opens a group.
+    /// `voters` is a new group's initial membership, or empty when joining. The future is boxed so that openraft is
+    /// compiled here, and not again in each calling crate.
     fn open_as(
         &self,
         id: GroupId,
@@ -79,7 +76,7 @@ impl Host {
             if let Some(failure) = self.shared.failed.borrow().clone() {
                 return Err(OpenError::Failed(failure));
             }
-            // Let go of also when this future is dropped half-way.
+            // The guard is released even if this future is cancelled.
             let Some(_opening) = Opening::of(&self.shared, id) else {
                 return Err(OpenError::AlreadyOpen { group: id });
             };
@@ -198,7 +195,7 @@ impl Host {
     }
 }
 
-/// Begins a new group with its first voters; nothing, if another one has begun it already.
+/// Initialises a new group, unless another voter already has.
 async fn begin(raft: &Raft, members: BTreeSet<NodeId>) -> Result<(), String> {
     match raft.initialize(members).await {
         Ok(()) | Err(RaftError::APIError(InitializeError::NotAllowed(_))) => Ok(()),
@@ -206,8 +203,8 @@ async fn begin(raft: &Raft, members: BTreeSet<NodeId>) -> Result<(), String> {
     }
 }
 
-/// Who begins a group stands for election at once; if all did, each would unseat the one before. So the preferred owner
-/// does, and the others only when they have not heard of it for a while.
+/// Initialises the group only if no preferred voter does so in time. Initialising starts an election, so if all voters did
+/// it at once, they would unseat each other.
 async fn begin_later(group: GroupId, raft: Raft, members: BTreeSet<NodeId>, rank: usize) {
     let mut metrics = raft.metrics();
     let begun = metrics.wait_for(|now| now.last_log_index.is_some());
@@ -215,7 +212,7 @@ async fn begin_later(group: GroupId, raft: Raft, members: BTreeSet<NodeId>, rank
         .await
         .is_ok()
     {
-        // Begun by another, or closed.
+        // Another voter initialised the group, or it has closed.
         return;
     }
     if let Err(why) = begin(&raft, members).await {
@@ -232,7 +229,7 @@ fn raft_config(group: GroupId) -> Result<openraft::Config, String> {
         election_timeout_max: election::LEASE_MS,
         install_snapshot_timeout: 60_000,
         snapshot_policy: SnapshotPolicy::Never,
-        // Purging is asked for by bytes, never done by count.
+        // The host triggers purges by size, so disable purging by entry count.
         max_in_snapshot_log_to_keep: u64::MAX,
         replication_lag_threshold: 1_000_000,
         enable_elect: false,

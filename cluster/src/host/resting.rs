@@ -5,7 +5,7 @@ use crate::group::Group;
 use crate::id::GroupId;
 use std::collections::BTreeMap;
 
-/// A group is busy when its log grows by so much from one look to the next; there is a look a second.
+/// A group is busy if its log grows by this much between two checks, which are a second apart.
 const BUSY_BYTES: u64 = 16 << 10;
 /// The number of idle checks after which a group is checkpointed, which frees its buffered history.
 const CHECKPOINT_AFTER: u32 = 10;
@@ -21,7 +21,7 @@ enum Due {
 #[derive(Default)]
 struct Activity {
     written: u64,
-    /// Looks since it was last busy; `None` when it has rested since.
+    /// The number of checks since the group was last busy. `None` once it has released its memory.
     quiet: Option<u32>,
 }
 
@@ -45,14 +45,13 @@ impl Activity {
     }
 }
 
-/// The activity of the groups of a host.
 #[derive(Default)]
 pub(super) struct Resting(BTreeMap<GroupId, Activity>);
 
 impl Resting {
     pub(super) fn look(&mut self, shared: &Shared) {
         let groups: Vec<Group> = shared.groups.lock().values().cloned().collect();
-        // few at each look: each takes some milliseconds
+        // Limit the groups per check, because each takes a few milliseconds.
         let mut rested = 0;
         for group in &groups {
             match self

@@ -15,11 +15,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 impl Host {
-    /// Gives a machine all that is stored of a group, and answers up to where. Entries that are not known here to be committed
-    /// are applied too: the nodes that are lost may have acknowledged them.
-    ///
-    /// # Errors
-    /// Log or checkpoint cannot be read.
+    /// Loads a group's checkpoint and entire log into `machine`, and returns the last position. This includes entries not
+    /// known to be committed, because the lost nodes may have acknowledged them.
     pub fn replay_all(
         &self,
         id: GroupId,
@@ -52,11 +49,8 @@ impl Host {
         Ok(last.max(loaded).map(Position::from))
     }
 
-    /// Stores a new group whose only voter is this node, with the state that a machine has at `after`. Its log begins behind that,
-    /// so positions in history stay true, and nodes that join are given a snapshot.
-    ///
-    /// # Errors
-    /// It cannot be written.
+    /// Creates a group from the state of `machine` at `after`, with this node as its only voter. The log starts after that
+    /// position, so positions in history stay valid and joining nodes receive a snapshot.
     pub fn begin_with(
         &self,
         group: GroupId,
@@ -64,7 +58,7 @@ impl Host {
         after: Position,
     ) -> Result<(), String> {
         let (env, node) = (&self.shared.env, self.shared.cfg.node);
-        // as if an entry had changed the members
+        // Act as if the next entry had changed the membership.
         let at = Position {
             term: after.term + 1,
             node,

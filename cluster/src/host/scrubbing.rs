@@ -71,7 +71,7 @@ impl Host {
     /// A file cannot be written. If it is the log's, the host stops.
     pub async fn scrub(&self) -> Result<(), String> {
         let shared = self.shared.clone();
-        // Releases of the log are written without waiting.
+        // Purges are written asynchronously, so drain the writer first.
         let written = shared.writer.write_and_wait([]).await;
         written.map_err(|failure| failure.to_string())?;
         let executor = shared.env.executor.clone();

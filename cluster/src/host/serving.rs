@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use sojourn_proto::cluster::Refused;
 
 impl Shared {
-    /// The group, if it may answer.
+    /// Returns the group, or the reason why it cannot serve requests.
     fn answering(&self, id: GroupId) -> Result<Group, String> {
         if let Some(failure) = &*self.failed.borrow() {
             return Err(format!("the node has stopped: {failure}"));
@@ -47,7 +47,7 @@ impl Serve for Shared {
     }
 
     fn take_snapshot(&self, from: NodeId, mut stream: SnapshotIn) -> BoxFuture<'static, ()> {
-        // Only the first part says of which group it is.
+        // The group is unknown until the first part arrives.
         let groups: std::collections::BTreeMap<GroupId, Group> = self.groups.lock().clone();
         let node = self.cfg.node;
         let failed = self.failed.borrow().clone();

@@ -16,9 +16,9 @@ use tokio::sync::mpsc;
 
 /// Commit marks of a log that has become idle are written after this long.
 const MARKS_EVERY: Duration = Duration::from_millis(250);
-/// How often it is looked which checkpoints are due by time.
+/// How often to check for checkpoints whose interval has elapsed.
 pub(super) const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// After a failed checkpoint, the next one waits this long: the disk needs a moment, or an operator.
+/// The pause after a failed checkpoint, which gives the disk time to recover.
 const AFTER_FAILURE: Duration = Duration::from_millis(500);
 
 /// Wakes or ends the thread that frees old log files.
@@ -28,7 +28,7 @@ pub(super) struct PurgeSignal {
     pub(super) changed: Condvar,
 }
 
-/// Makes the checkpoints that are asked for, one at a time: sled and the disk would only share.
+/// Writes the requested checkpoints one at a time, since concurrent ones would only compete for sled and the disk.
 pub(super) async fn make_checkpoints(
     shared: Weak<Shared>,
     mut requested: mpsc::UnboundedReceiver<Request>,
@@ -59,7 +59,7 @@ pub(super) async fn make_checkpoints(
     }
 }
 
-/// The regular care of a host: commit marks of an idle log, checkpoints due by time.
+/// Periodically writes the commit marks of an idle log and requests timed checkpoints.
 pub(super) async fn look_after(shared: Weak<Shared>) {
     let mut marks = tokio::time::interval(MARKS_EVERY);
     marks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -72,7 +72,7 @@ pub(super) async fn look_after(shared: Weak<Shared>) {
             return;
         };
         shared.writer.write_marks();
-        // by the time at which the tick was due, or jitter would put every other look off to the next tick
+        // Use the tick's scheduled time. Otherwise jitter would delay every other check by a tick.
         if due - looked >= LOOK_EVERY {
             looked = due;
             shared.look();
@@ -92,7 +92,7 @@ fn purge_once(shared: &Shared) {
     if shared.failed.borrow().is_some() {
         return;
     }
-    // Rarely held, and then not for long: the next time will do.
+    // The lock is held rarely and briefly, so just skip this round.
     let Ok(_freeing) = shared.freeing.try_lock() else {
         return;
     };
@@ -106,7 +106,7 @@ fn purge_once(shared: &Shared) {
     }
 }
 
-/// On a thread of its own, not one of the runtime's: rewriting takes long, and after a failed fsync may never return.
+/// Purges on a dedicated thread, because rewriting is slow and may hang after a failed fsync.
 pub(super) fn start_purging(shared: &Arc<Shared>) -> Result<Option<JoinHandle<()>>, OpenError> {
     if matches!(shared.env.executor, Executor::Tasks { .. }) {
         return Ok(None);

@@ -22,9 +22,9 @@ use std::sync::Arc;
 /// Sizes of the log's files.
 #[derive(Debug, Clone)]
 pub struct LogFiles {
-    /// A file is closed and the next begun at this size, in bytes.
+    /// The size at which a log file is rotated.
     pub file_bytes: u64,
-    /// Above this sum, in bytes, old files are freed, and groups that hold on to them are asked for a checkpoint.
+    /// The total size above which old files are purged. Groups that still need them are asked to checkpoint.
     pub purge_bytes: u64,
 }
 
@@ -37,7 +37,7 @@ impl Default for LogFiles {
     }
 }
 
-/// An entry as raft-engine sees it: a message of protobuf's second version, of which only the bytes matter here.
+/// Wraps an encoded entry as the `protobuf` 2 message that raft-engine requires.
 #[derive(Clone, PartialEq, Debug, Default)]
 struct RawEntry {
     index: u64,
@@ -60,7 +60,7 @@ impl protobuf::Clear for RawEntry {
 
 impl protobuf::Message for RawEntry {
     fn descriptor(&self) -> &'static protobuf::reflect::MessageDescriptor {
-        // Only protobuf's own text format and error of an uninitialised message ask for it; this one is always initialised.
+        // Only needed for the text format and for errors about uninitialised messages, neither of which occurs here.
         Self::descriptor_static()
     }
 
@@ -91,7 +91,7 @@ impl protobuf::Message for RawEntry {
         &self,
         output: &mut protobuf::CodedOutputStream<'_>,
     ) -> protobuf::ProtobufResult<()> {
-        // A length in front, because protobuf's reader does not say how much is left.
+        // Prefix the length, because protobuf's reader does not expose how many bytes remain.
         output.write_raw_bytes(&self.length().to_le_bytes())?;
         output.write_raw_bytes(&self.bytes)
     }
@@ -136,7 +136,6 @@ impl MessageExt for Raw {
     }
 }
 
-/// The log of a node on raft-engine.
 pub(crate) struct EngineLog<F: FileSystem> {
     engine: Engine<SyncedRewrites<F>>,
     /// Held during a write, so that a scrub can start a new file between two writes.
@@ -148,7 +147,7 @@ fn region(group: GroupId) -> u64 {
     group.0 + 1
 }
 
-/// What outlives the groups: a region is cleaned as a whole, so this is none of theirs.
+/// The region for tombstones. They need their own, because deleting a group clears its whole region.
 const LASTING: u64 = 0;
 
 /// Region and key of a mark.
@@ -173,12 +172,12 @@ fn store_error(doing: &str, error: &Error) -> StoreError {
 }
 
 impl<F: FileSystem> EngineLog<F> {
-    /// Opens the log in `dir`, made if it is not there, on this file system.
+    /// Opens or creates the log in `dir`.
     ///
-    /// A record that was torn at the very end of the last file is cut and reported.
+    /// A torn record at the end of the last file is truncated and reported.
     ///
     /// # Errors
-    /// Locked by another process; damaged elsewhere than at the very end; refused by the file system.
+    /// The log is locked by another process or corrupt before its last record, or an I/O error occurs.
     pub(crate) fn open(
         dir: &Path,
         files: &LogFiles,
@@ -203,13 +202,13 @@ impl<F: FileSystem> EngineLog<F> {
         })?;
         let config = Config {
             dir: text.to_owned(),
-            // What a torn write leaves was cut above, so whatever is left must be whole.
+            // Any torn write was truncated above, so the rest must be intact.
             recovery_mode: RecoveryMode::AbsoluteConsistency,
-            // Entries are packed by their makers or small; compressing here costs more than it saves.
+            // Entries are small or already compressed, so compression costs more than it saves.
             batch_compression_threshold: ReadableSize(0),
             target_file_size: ReadableSize(files.file_bytes),
             purge_threshold: ReadableSize(files.purge_bytes),
-            // A recycled file has old records behind the end, which could not be distinguished from damage.
+            // A recycled file has stale records after the last write, which would look like corruption.
             enable_log_recycle: false,
             ..Config::default()
         };
@@ -272,7 +271,7 @@ impl<F: FileSystem> EngineLog<F> {
     }
 }
 
-/// raft-engine reports a held lock as any error; asking first makes it a clear answer.
+/// Checks the lock in advance, because raft-engine reports a held lock as a generic error.
 pub(crate) fn check_lock(dir: &Path) -> Result<(), OpenError> {
     let path = dir.join("LOCK");
     let file = File::options()

@@ -22,7 +22,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use tokio::sync::watch;
 
-/// A reader that may answer with less takes about this many bytes at once: one message to a follower.
+/// The approximate size of a limited read, which fills one message to a follower.
 const LIMITED_READ_BYTES: usize = 1 << 20;
 /// The interval, in bytes of log, between the marks that let purging keep a given number of bytes.
 const MARK_BYTES: u64 = 64 << 10;
@@ -33,7 +33,7 @@ struct Cached {
 }
 
 struct State {
-    /// What an earlier replica of the group on this node left behind.
+    /// The tombstone of this node's previous replica of the group.
     left: Left,
     vote: Option<Vote>,
     /// A newer vote that is not on disk yet.
@@ -41,12 +41,12 @@ struct State {
     committed: Option<LogId>,
     purged: Option<LogId>,
     last: Option<LogId>,
-    /// The first index that was ever appended: 0 in a group that openraft began, anything in its test suite.
+    /// The first index ever appended. It is nonzero only in openraft's test suite.
     start: u64,
-    /// The newest entries, without gap, up to `last`.
+    /// A contiguous run of the newest entries, ending at `last`.
     recent: VecDeque<Cached>,
     recent_bytes: usize,
-    /// The store still has entries from here on that no longer count.
+    /// Whether [`MetaKey::End`] is set, because the store still holds truncated entries.
     end_mark: bool,
     /// (index, bytes of log up to it since the group was opened), about every [`MARK_BYTES`].
     marks: VecDeque<(u64, u64)>,
@@ -62,7 +62,7 @@ impl State {
         self.purged.map_or(0, |id| id.index + 1).max(self.start)
     }
 
-    /// Entries from index `keep_from` on stay, such as those that cannot be read from the store yet.
+    /// Evicts the oldest entries down to `keep_bytes`. Entries from `keep_from` on stay, as they may not be stored yet.
     fn trim_recent(&mut self, keep_bytes: usize, keep_from: u64) {
         while self.recent_bytes > keep_bytes
             && let Some(old) = self
@@ -80,7 +80,7 @@ impl State {
     }
 }
 
-/// A group's log. Clones are the same log.
+/// A shared handle to a group's log.
 #[derive(Clone)]
 pub struct GroupLog {
     inner: Arc<Inner>,
@@ -93,22 +93,21 @@ struct Inner {
     state: Mutex<State>,
     /// Entries before this index are in the store.
     durable: Arc<AtomicU64>,
-    /// What the replica on top has applied, and whether it is ending.
     replica: OnceLock<Followed>,
-    /// A purge waits for a snapshot to be taken over.
+    /// Whether a purge is waiting for a snapshot to be installed.
     waits: AtomicBool,
 }
 
-/// What the replica on top has applied, and whether it is ending.
+/// Watches the replica's applied position and whether it is closing.
 type Followed = (watch::Receiver<Option<Position>>, watch::Receiver<bool>);
 
 impl GroupLog {
-    /// Bytes of entries since the group was opened.
+    /// The bytes appended since the group was opened.
     pub(crate) fn written_bytes(&self) -> u64 {
         self.inner.state.lock().written_bytes
     }
 
-    /// Frees the entries that the store has too.
+    /// Evicts all cached entries that are durable.
     pub(crate) fn empty_cache(&self) {
         let mut state = self.inner.state.lock();
         let durable = self.inner.durable.load(Ordering::Acquire);
@@ -116,7 +115,6 @@ impl GroupLog {
         state.recent.shrink_to_fit();
     }
 
-    /// Reads what the store has of `group`.
     pub(crate) fn open(
         group: GroupId,
         writer: LogWriter,
@@ -145,14 +143,14 @@ impl GroupLog {
             .transpose()
             .map_err(|e| damaged(e.to_string()))?
             .unwrap_or_default();
-        // saved votes only rise, so one of this replica's own is the higher
+        // Votes only increase, so this replica's own vote supersedes the tombstone's.
         let vote = vote.or(left.vote);
         let purged = log_id(MetaKey::Purged)?;
         let end = log_id(MetaKey::End)?;
         let mut committed = log_id(MetaKey::Committed)?;
 
         let first = purged.map_or(0, |id| id.index + 1);
-        // Entries that a lost purge left behind are ignored, as are those behind a truncation's mark.
+        // Ignore stored entries that precede the purge mark or follow the truncation mark.
         let next = store.bounds(group).map_or(first, |(_, last)| last + 1);
         let next = end.map_or(next, |id| next.min(id.index)).max(first);
         let last = if next > first {
@@ -179,7 +177,7 @@ impl GroupLog {
         } else {
             purged
         };
-        // The mark is written behind; it can only be older than the entries, never newer, unless a repair cut them.
+        // The commit mark is written lazily, so it can be ahead of the log only after a repair has truncated the log.
         if committed > last {
             committed = last;
         }
@@ -211,18 +209,18 @@ impl GroupLog {
         })
     }
 
-    /// From now on nothing is purged that the replica on top has not applied. openraft purges what a snapshot covers
-    /// while the snapshot is being taken over: after a crash in between there would be neither.
+    /// Makes purges wait until the replica has applied the entries. openraft purges the entries that a snapshot covers
+    /// while it is still being installed, so a crash could otherwise lose both.
     pub(crate) fn follow(
         &self,
         applied: watch::Receiver<Option<Position>>,
         ending: watch::Receiver<bool>,
     ) {
-        // Cannot fail: it is opened once, and followed once.
+        // Cannot fail, because this is called only once per log.
         drop(self.inner.replica.set((applied, ending)));
     }
 
-    /// Whether openraft waits for a snapshot to be taken over, and answers nobody.
+    /// Whether openraft is blocked on installing a snapshot, and so cannot respond to requests.
     pub(crate) fn waits(&self) -> bool {
         self.inner.waits.load(Ordering::Acquire)
     }
@@ -266,15 +264,15 @@ impl GroupLog {
         state.vote.is_none() && state.last.is_none()
     }
 
-    /// The last entry that an earlier replica of the group had on this node, as long as this one has less. It counted
-    /// towards majorities: until it is passed, this replica must not help a log to lead that ends before it.
+    /// The last entry of this node's previous replica, if this replica has not reached it yet. That entry counted towards
+    /// majorities, so this replica must not help elect a candidate whose log ends before it.
     pub(crate) fn behind_left(&self) -> Option<LogId> {
         let state = self.inner.state.lock();
         state.left.last.filter(|left| state.last < Some(*left))
     }
 
-    /// What there is to leave behind when this replica is forgotten, with what was left behind before. The vote as one that
-    /// was only given: a replica that comes back does not lead, and follows no leader before it hears of one.
+    /// Builds this replica's tombstone, merged with any earlier one. The vote is saved as uncommitted, so that a replica
+    /// that rejoins neither leads nor assumes a leader.
     pub(crate) fn leave(&self) -> Left {
         let state = self.inner.state.lock();
         let given = |vote: Vote| Vote::new(vote.leader_id.term, vote.leader_id.node_id);
@@ -294,17 +292,15 @@ impl GroupLog {
         self.inner.state.lock().saving_vote.is_some()
     }
 
-    /// The last purged entry.
     pub(crate) fn purged(&self) -> Option<LogId> {
         self.inner.state.lock().purged
     }
 
-    /// The last entry.
     pub(crate) fn last(&self) -> Option<LogId> {
         self.inner.state.lock().last
     }
 
-    /// Up to which index the log may be purged so that about `keep_bytes` before `covered` stay.
+    /// The last index to purge in order to keep about `keep_bytes` of log before `covered`.
     pub(crate) fn purge_upto(&self, covered: u64, keep_bytes: u64) -> u64 {
         if keep_bytes == 0 {
             return covered;
@@ -317,8 +313,8 @@ impl GroupLog {
             .find(|(index, _)| *index <= covered);
         let upto_covered = before.map_or(state.written_bytes, |(_, bytes)| *bytes);
         let limit = upto_covered.saturating_sub(keep_bytes);
-        // Entries older than the first mark were written before the group was opened, and count as already old enough
-        // only once newer ones fill what is to be kept.
+        // Entries before the first mark predate this opening and have an unknown size. They are purged only once newer
+        // entries fill `keep_bytes`.
         let kept_from = state
             .marks
             .iter()
@@ -328,10 +324,10 @@ impl GroupLog {
         kept_from.unwrap_or(0).min(covered)
     }
 
-    /// Reads entries `from..to` in memory and, for older ones, from the store; about `max_bytes`, at least one.
+    /// Reads entries `from..to` from the store and the cache. Stops at about `max_bytes`, but never before the first entry.
     #[allow(clippy::result_large_err)] // openraft's own error
     fn read(&self, from: u64, to: u64, max_bytes: usize) -> Result<Vec<Entry>, StorageError> {
-        // The lock is held while the store is read: a truncation in between would mix two histories.
+        // Hold the lock while reading the store, or a concurrent truncation could mix old and new entries.
         let state = self.inner.state.lock();
         let from = from.max(state.first());
         let to = to.min(state.next());
@@ -441,7 +437,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
         self.inner.state.lock().committed = committed;
         if let Some(id) = committed {
-            // Buffered: losing it costs a replay that waits for the barrier, never an entry.
+            // The mark is buffered. Losing it loses no entries, and only delays their replay until the next barrier.
             self.inner
                 .writer
                 .note_committed(self.inner.group, format::encode_log_id(&id));
@@ -561,8 +557,8 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
             value,
         };
         let written = inner.writer.write_and_wait([op]).await;
-        // Only now: an append that was still being written when the truncation began has counted its entries by now,
-        // and what comes in their place is not in the store yet.
+        // Lower this only after the write. An append that was in flight could otherwise raise it again, although the
+        // replacement entries are not stored yet.
         inner.durable.fetch_min(since.index, Ordering::AcqRel);
         written.map_err(|failure| write_error(&failure))
     }
@@ -577,7 +573,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
             }
             state.purged = state.purged.max(Some(upto));
             state.trim_recent(0, upto.index + 1);
-            // One mark at or before the purge stays: it says how many bytes were written up to there.
+            // Keep one mark at or before the purge point, as the baseline for byte counts.
             while state
                 .marks
                 .get(1)
@@ -602,7 +598,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                 before: upto.index + 1,
             },
         ];
-        // Nobody waits: entries that come back after a crash are ignored, they are before the checkpoint.
+        // No need to wait: entries that reappear after a crash precede the checkpoint and are ignored.
         inner.writer.write(ops, Done::Nobody);
         Ok(())
     }

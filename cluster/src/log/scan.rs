@@ -15,62 +15,55 @@ const FILE_HEADER: usize = MAGIC.len() + 16;
 const RECORD_HEADER: usize = 16;
 const CHECKSUM: usize = 4;
 
-/// The end of the last file of a log that a crash tore; it was cut.
+/// An incomplete final write that was truncated from the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TornTail {
-    /// The file.
     pub file: PathBuf,
     /// Where the good records end.
     pub offset: u64,
-    /// How many bytes of a torn record were cut (space that was only reserved is not counted).
+    /// The number of bytes truncated, excluding preallocated space.
     pub bytes: u64,
 }
 
-/// Which of raft-engine's two rows of files a file belongs to.
+/// One of raft-engine's two queues of files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Row {
     /// New records.
     Append,
-    /// Old records that were still needed, written again.
+    /// Live records that were copied out of old files.
     Rewrite,
 }
 
-/// What was found in one file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileScan {
-    /// The file.
     pub path: PathBuf,
-    /// Its row.
     pub row: Row,
-    /// Its number in the row.
+    /// The file's sequence number in its queue.
     pub number: u64,
-    /// Its length in bytes.
     pub bytes: u64,
-    /// Where the good records from the start end.
+    /// The length of the file's valid prefix.
     pub good_bytes: u64,
     /// The last index of each group in the good records.
     pub last: BTreeMap<GroupId, u64>,
-    /// What was found behind them.
     pub rest: Rest,
 }
 
-/// What lies behind the good records of a file.
+/// The contents of a file after its valid prefix.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Rest {
-    /// Nothing.
     Nothing,
-    /// Zeros: space that was reserved and not used.
+    /// Preallocated space, filled with zeros.
     Reserved,
-    /// One broken record and nothing good behind it.
+    /// An invalid record with no valid record after it.
     Torn {
-        /// Up to the last byte that is not zero.
+        /// The length, excluding trailing zeros.
         bytes: u64,
     },
-    /// A broken record, and good ones behind it.
+    /// An invalid record followed by valid ones.
     Damaged {
         /// Where the next good record begins.
         next_good: u64,
-        /// The last index of each group in what is behind.
+        /// The last index of each group in the records after the damage.
         last: BTreeMap<GroupId, u64>,
     },
 }
@@ -80,7 +73,7 @@ struct Record {
     last: BTreeMap<GroupId, u64>,
 }
 
-/// Reads one record at `offset`; `None` when there is no whole one.
+/// Reads the record at `offset`, or returns `None` if it is incomplete or invalid.
 fn record(data: &[u8], offset: usize, number: u64) -> Option<Record> {
     let head = data.get(offset..offset + RECORD_HEADER)?;
     let length_and_type = u64::from_be_bytes(head[..8].try_into().ok()?);
@@ -94,7 +87,7 @@ fn record(data: &[u8], offset: usize, number: u64) -> Option<Record> {
     }
     let whole = data.get(offset..offset.checked_add(bytes)?)?;
     let footer = &whole[footer_at..];
-    // The low half of the file's number is mixed in, so that a record of another file does not pass.
+    // The checksum includes the low 32 bits of the file number, so a record from another file fails it.
     if check_sum(footer)? ^ (number & 0xffff_ffff) as u32 != stored_sum(footer)? {
         return None;
     }
@@ -118,7 +111,7 @@ fn stored_sum(block: &[u8]) -> Option<u32> {
     Some(u32::from_le_bytes(block[at..].try_into().ok()?))
 }
 
-/// Reads the list of items in a record's footer and notes the last index that each group gets.
+/// Parses a record's footer, and updates `last` with each group's last index.
 fn last_indexes(mut footer: &[u8], last: &mut BTreeMap<GroupId, u64>) -> Option<()> {
     let count = number(&mut footer)?;
     for _ in 0..count {
@@ -198,14 +191,14 @@ pub(crate) fn files(dir: &Path) -> Result<Vec<(Row, u64, PathBuf)>, OpenError> {
     Ok(found)
 }
 
-/// Whether this is the header of a file as this crate has them written: version 2, not aligned.
+/// Whether the file header has the expected format: version 2, unaligned.
 fn is_header(header: &[u8]) -> bool {
     header
         .strip_prefix(MAGIC)
         .is_some_and(|rest| rest[..8] == 2_u64.to_be_bytes() && rest[8..] == [0; 8])
 }
 
-/// Reads one file through.
+/// Scans a whole file.
 pub(crate) fn file(row: Row, number: u64, path: &Path) -> Result<FileScan, OpenError> {
     let data = std::fs::read(path).map_err(|e| OpenError::io("reading the log", path, e))?;
     let mut good = 0;
@@ -262,13 +255,13 @@ fn rest(data: &[u8], good: usize, number: u64) -> Rest {
     }
 }
 
-/// Cuts what a crash left behind the last good record of each row's last file.
+/// Truncates the newest file of each queue after its last valid record.
 ///
 /// # Errors
-/// [`OpenError::Damaged`] when good records lie behind a broken one; nothing is changed then.
+/// [`OpenError::Damaged`] if valid records follow an invalid one. The file is left unchanged.
 pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
     let files = files(dir)?;
-    // raft-engine would leave out everything before a missing file, without a word.
+    // raft-engine would silently ignore everything before a missing file.
     for pair in files.windows(2) {
         if let [(row, number, _), (next_row, next, path)] = pair
             && row == next_row
@@ -293,7 +286,7 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
         };
         let scan = file(row, *number, path)?;
         let bytes = match scan.rest {
-            // made, and then the disk was full; where it is all that there is, it may have been emptied
+            // The disk filled up just after this file was created. If it is the only file, it may have been wiped instead.
             Rest::Nothing if scan.bytes == 0 && follows(row, *number) => 0,
             Rest::Nothing => continue,
             Rest::Reserved => 0,
@@ -301,7 +294,7 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
             Rest::Damaged { .. } => return Err(file_damaged(&scan)),
         };
         if scan.good_bytes == 0 {
-            // The header is synced before the first record, so this file never held any: unless it is all of the log.
+            // The header is synced before the first record, so a longer file with a bad header is corrupt rather than torn.
             if bytes as usize > FILE_HEADER {
                 return Err(file_damaged(&scan));
             }
@@ -335,14 +328,14 @@ pub(crate) fn cut(path: &Path, bytes: u64) -> Result<(), OpenError> {
         .map_err(|e| OpenError::io("truncating a log file", path, e))
 }
 
-/// Makes a file, or the list of a folder's files, durable.
+/// Syncs a file or directory.
 pub(crate) fn sync(path: &Path) -> Result<(), OpenError> {
     File::open(path)
         .and_then(|file| file.sync_all())
         .map_err(|e| OpenError::io("syncing", path, e))
 }
 
-/// Names the first damage in `dir`, for an engine that only reported `why`.
+/// Locates the first corruption in `dir`, which raft-engine's error `why` does not do.
 pub(crate) fn damaged(dir: &Path, why: &str) -> OpenError {
     let scans = files(dir).and_then(|files| {
         files
@@ -398,10 +391,10 @@ mod tests {
         std::fs::write(made(2), b"").unwrap();
         assert_eq!(cut_torn_tail(folder.path()).unwrap().len(), 0);
         assert!(made(1).exists() && !made(2).exists());
-        // one without a record stays
+        // A file with only a header is kept.
         assert_eq!(cut_torn_tail(folder.path()).unwrap().len(), 0);
         assert_eq!(std::fs::read(made(1)).unwrap(), header);
-        // emptied, it is not taken for a log that was never begun
+        // A wiped log must not be mistaken for a new one.
         std::fs::write(made(1), b"").unwrap();
         assert_eq!(cut_torn_tail(folder.path()).unwrap().len(), 0);
         assert!(made(1).exists());
@@ -409,7 +402,7 @@ mod tests {
 
     #[test]
     fn bytes_that_only_look_like_a_record_are_none() {
-        // A length of 64, a type that there is, and a footer that would lie beyond every address.
+        // A length of 64 and a valid type, but a footer offset that is out of range.
         for footer_at in [u64::MAX, u64::MAX - 3, u64::MAX - CHECKSUM as u64, 60, 0] {
             let mut data = vec![0xab; 64];
             data[..8].copy_from_slice(&(64_u64 << 8).to_be_bytes());

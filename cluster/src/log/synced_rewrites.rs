@@ -9,13 +9,11 @@ use std::io::{Result, Seek, SeekFrom, Write};
 use std::path::Path;
 use std::sync::Arc;
 
-/// What files of rewritten entries are called.
+/// The extension of rewrite files.
 const REWRITTEN: &str = "rewrite";
 
-/// Any file system, used with this care.
 pub(crate) struct SyncedRewrites<F>(pub Arc<F>);
 
-/// An open file.
 pub(crate) struct OpenFile<H> {
     handle: Arc<H>,
     rewritten: bool,
@@ -44,7 +42,6 @@ impl<H: Handle> Handle for OpenFile<H> {
     }
 }
 
-/// Writes to an open file.
 pub(crate) struct SyncingWriter<W, H> {
     writer: W,
     file: Arc<OpenFile<H>>,

@@ -18,21 +18,19 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread::JoinHandle;
 use tokio::sync::{Notify, oneshot, watch};
 
-/// One write gathers at most this many bytes of entries, or one change: raft-engine takes less than 2 GiB at once, and
-/// the largest entries of all groups together may be more.
+/// The maximum size of a batch, unless a single change is larger. raft-engine limits a write to 2 GiB, which the entries of
+/// all groups together could exceed.
 const GATHERED_BYTES: usize = 64 << 20;
 
 /// Whom to notify when a change is durable.
 pub(crate) enum Done {
-    /// openraft, of entries; `durable` then holds the index after the last of them.
+    /// Notifies openraft of an append, and sets `durable` to `next`, the index after its last entry.
     Flushed {
         callback: LogFlushed<TypeConfig>,
         durable: Arc<AtomicU64>,
         next: u64,
     },
-    /// A caller who waits.
     Waiter(oneshot::Sender<Result<(), Failure>>),
-    /// Nobody.
     Nobody,
 }
 
@@ -45,7 +43,7 @@ impl Done {
                 next,
             } => {
                 if result.is_ok() {
-                    // In the order of writing, so the last one stored is right; a truncation lowers it in its turn.
+                    // Notifications are in write order, so the latest value is correct. A truncation lowers it separately.
                     durable.store(next, Ordering::Release);
                 }
                 callback.log_io_completed(
@@ -60,7 +58,7 @@ impl Done {
     }
 }
 
-/// What one caller wants written at once.
+/// Operations that must be written atomically.
 struct Change {
     ops: Vec<Op>,
     done: Done,
@@ -71,7 +69,7 @@ struct Queue {
     changes: VecDeque<Change>,
     /// Commit marks: written along with the next entries, or when the log has been idle for a moment.
     marks: BTreeMap<GroupId, Vec<u8>>,
-    /// Write the marks although no entries came.
+    /// Write the marks even if no entries are queued.
     write_marks: bool,
     state: State,
 }
@@ -95,9 +93,9 @@ impl Queue {
 
 struct Shared {
     queue: Mutex<Queue>,
-    /// For the thread.
+    /// Wakes the writer when it runs as a thread.
     work: Condvar,
-    /// For the task.
+    /// Wakes the writer when it runs as a task.
     work_task: Notify,
     ended: watch::Sender<bool>,
     failed: watch::Sender<Option<Failure>>,
@@ -128,14 +126,13 @@ impl Drop for WriterGuard {
         self.shared.work.notify_all();
         self.shared.work_task.notify_one();
         if let Some(thread) = self.thread.take() {
-            // The writer catches panics of the store, so joining can only find it ended.
+            // The writer catches the store's panics, so joining cannot fail.
             drop(thread.join());
         }
     }
 }
 
 impl LogWriter {
-    /// Starts the writer of `store`.
     pub(crate) fn start(
         store: Arc<dyn LogStore>,
         executor: &Executor,
@@ -219,17 +216,17 @@ impl LogWriter {
         })
     }
 
-    /// Notes up to where `group` is committed; written with the next entries.
+    /// Buffers a group's commit mark, to be written with the next entries.
     pub(crate) fn note_committed(&self, group: GroupId, mark: Vec<u8>) {
         self.shared.queue.lock().marks.insert(group, mark);
     }
 
-    /// Drops the noted mark of a group that is closed: written after the group is forgotten, it would be all there is.
+    /// Discards a closed group's buffered commit mark. Writing it after the group's deletion would resurrect the group.
     pub(crate) fn drop_mark(&self, group: GroupId) {
         self.shared.queue.lock().marks.remove(&group);
     }
 
-    /// Writes noted marks, if there are any and nothing else is being written.
+    /// Writes any buffered commit marks, unless other work is queued.
     pub(crate) fn write_marks(&self) {
         let mut queue = self.shared.queue.lock();
         if queue.state == State::Open && !queue.marks.is_empty() && !queue.has_work() {
@@ -238,13 +235,13 @@ impl LogWriter {
         }
     }
 
-    /// Stops writing for good, because the store failed elsewhere than in a write.
+    /// Stops the writer permanently after a storage failure outside a write.
     pub(crate) fn give_up(&self, what: &str) {
         self.shared.fail(what);
         self.shared.wake();
     }
 
-    /// Writes what is queued, and ends.
+    /// Flushes the queue and stops the writer.
     pub(crate) async fn close(&self) {
         {
             let mut queue = self.shared.queue.lock();
@@ -255,12 +252,11 @@ impl LogWriter {
         }
         self.shared.wake();
         let mut ended = self.shared.ended.subscribe();
-        // Fails only when the writer is gone, which is what is waited for.
+        // An error also means that the writer has stopped.
         drop(ended.wait_for(|ended| *ended).await);
     }
 }
 
-/// What one write consists of.
 struct Batch {
     ops: Vec<Op>,
     done: Vec<Done>,
@@ -272,7 +268,7 @@ impl Shared {
         self.work_task.notify_one();
     }
 
-    /// The next batch; `None`: nothing to do now; `Err`: ended.
+    /// Returns the next batch, `None` if the queue is empty, or `Err` if the writer must stop.
     fn take(queue: &mut Queue) -> Result<Option<Batch>, ()> {
         match queue.state {
             State::Abandoned | State::Failed(_) => return Err(()),
@@ -294,7 +290,7 @@ impl Shared {
             batch.ops.extend(change.ops);
             batch.done.push(change.done);
         }
-        // With the last of the entries: a mark must not be on disk before what it marks.
+        // Marks go with the last batch, because a commit mark must not reach the disk before its entries.
         queue.write_marks = false;
         for (group, value) in std::mem::take(&mut queue.marks) {
             batch.ops.push(Op::Put {
@@ -378,7 +374,7 @@ impl Shared {
         }
     }
 
-    /// Nothing is written after a failure: what the disk holds is not known any more.
+    /// Rejects all further writes, because the disk's contents are unknown after a failure.
     fn fail(&self, what: &str) -> Failure {
         let full =
             what.contains("nospace") || what.contains("No space left") || what.contains("ENOSPC");
@@ -426,7 +422,7 @@ mod tests {
     use bytes::Bytes;
     use std::time::Duration;
 
-    /// Queues five appends of 30 MiB and a commit mark before anything is written; answers how the appends went.
+    /// Queues five 30 MiB appends and a commit mark before the writer runs. Returns whether each append succeeded.
     async fn queue_much(log: &Arc<SimLog>) -> Vec<bool> {
         let executor = Executor::Tasks {
             write_takes: Arc::new(|| Duration::from_millis(1)),

@@ -13,7 +13,8 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-/// openraft takes the answer for a sign of life, so a leader may believe its follower alive for this much longer.
+/// The maximum age of a confirmation. openraft treats the local response as a sign of life, so it may notice a dead
+/// follower this much later.
 const CONFIRMED_WITHIN: Duration = Duration::from_millis(50);
 /// How much later a follower applies the last entry of a burst.
 pub(crate) const DEFERRED_FOR: Duration = Duration::from_millis(20);
@@ -38,7 +39,7 @@ impl CommitNotices {
         self.confirmed = Some(confirmed);
     }
 
-    /// Whether `rpc` may wait. Either way it replaces the notice that waits, and one confirmation excuses one notice.
+    /// Whether `rpc` may be deferred. It replaces any pending notice either way. Each confirmation allows one deferral.
     pub(super) fn may_defer(&mut self, rpc: &AppendEntriesRequest<TypeConfig>) -> bool {
         if let Some(replaced) = self.deferred.take() {
             replaced.abort();

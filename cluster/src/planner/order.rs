@@ -8,14 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The number of upcoming moves from which the best is chosen.
 const LOOK_AHEAD: usize = 1024;
 
-/// How much a move is needed; the first comes first.
+/// The reason for a move, most urgent first.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Need {
     /// Replicas are missing. Holds the number that exist.
     Lacks(usize),
-    /// A replica has to go.
+    /// A replica must leave its node.
     Leaves,
-    /// It would be more even.
+    /// The move improves the balance.
     Evens,
     /// Only the order of the voters changes.
     Prefers,
@@ -74,7 +74,7 @@ pub(super) fn moves(
         while !left.is_empty() {
             let load =
                 |of: &BTreeMap<NodeId, i64>, node: &NodeId| of.get(node).copied().unwrap_or(0);
-            // To whom has least, from whom has most.
+            // Prefer moves from the most loaded nodes to the least loaded.
             let worth = |(_, next): &(usize, &Move)| {
                 let more: i64 = next.add.iter().map(|node| load(&held, node)).sum();
                 let less: i64 = next.remove.iter().map(|node| load(&held, node)).sum();

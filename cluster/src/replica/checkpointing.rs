@@ -19,7 +19,7 @@ impl Replica {
     /// Checkpoints the applied state, and returns the position of the last completed checkpoint.
     pub(crate) async fn checkpoint(&self) -> Result<Option<LogId>, CheckpointError> {
         let _one = self.one_checkpoint.lock().await;
-        // One that ends may have half of a snapshot in its machine.
+        // A closing replica's state machine may hold a partly installed snapshot.
         if self.closed.load(Ordering::Acquire) || *self.ending.borrow() {
             return Err(CheckpointError::Closed);
         }
@@ -65,7 +65,7 @@ impl Replica {
                             self.store.mark_corrupt(why);
                             state.full_next = true;
                         }
-                        // How far it came is not known, so neither is what it would give as a delta.
+                        // The machine's change tracking is now in an unknown state, so a delta would be unsafe.
                         CheckpointError::Machine(_) => state.full_next = true,
                         CheckpointError::History(_)
                         | CheckpointError::Store(_)
@@ -89,7 +89,6 @@ impl Replica {
         self.state.lock().full_next = true;
     }
 
-    /// Writes a cut.
     async fn write(
         &self,
         cut: Box<dyn Cut>,
@@ -132,8 +131,8 @@ impl Replica {
         }
     }
 
-    /// Removes the generations that the last checkpoint does not name. Only now: the one before is held where
-    /// it is in use, and is not handed out any more.
+    /// Deletes the generations that the latest checkpoint does not use. This is safe once that checkpoint is published,
+    /// because older ones get no new readers and existing readers hold pins.
     pub(crate) async fn delete_old(&self) {
         let Some(manifest) = self.state.lock().manifest.clone() else {
             return;
@@ -151,7 +150,7 @@ impl Replica {
         tracing::warn!(group = %self.group, why = %failed, "cannot remove old chunks; retrying at the next checkpoint");
     }
 
-    /// No checkpoint is made, and no snapshot installed, while the answer lives.
+    /// Blocks checkpoints and snapshot installation until the guard is dropped.
     pub(crate) async fn hold_checkpoints(&self) -> tokio::sync::MutexGuard<'_, ()> {
         self.one_checkpoint.lock().await
     }
@@ -165,7 +164,7 @@ impl Replica {
             last_membership: manifest.stored_membership(),
             snapshot_id: format!("{}-{}-{number}", self.group.0, shown(manifest.log_id())),
         };
-        // Held before the state is let go: a checkpoint that takes its place removes it only afterwards.
+        // Pin before releasing the state lock, so that a newer checkpoint cannot delete these generations first.
         let pin = self
             .pins
             .hold(manifest.generations.iter().map(|g| g.number));
@@ -182,7 +181,6 @@ impl Replica {
         })
     }
 
-    /// A handle on nothing.
     pub(super) fn no_snapshot(&self) -> SnapshotHandle {
         SnapshotHandle {
             manifest: None,
@@ -194,7 +192,7 @@ impl Replica {
     }
 }
 
-/// Writes a cut and tells it how it went.
+/// Writes a cut, and reports the outcome through [`Cut::done`].
 fn write_cut(
     store: &dyn CheckpointStore,
     pins: &Pins,

@@ -20,15 +20,14 @@ fn snapshot_error(error: &CheckpointError) -> StorageError {
     StorageIoError::write_snapshot(None, AnyError::new(error)).into()
 }
 
-/// A replica as openraft drives it.
 #[derive(Clone)]
 pub struct StateMachine {
     pub(crate) replica: Arc<Replica>,
 }
 
 impl StateMachine {
-    /// Takes a snapshot over into the machine and the store. A store that refuses is asked again until the group is
-    /// closed: half a machine must not go on, and a group that closes itself comes back only with the node.
+    /// Installs a snapshot in the state machine and the store. Store errors are retried until the group closes, because a
+    /// partly restored machine must not run, and a group that fails stays closed until the node restarts.
     async fn take_over(
         &self,
         snapshot: Arc<SnapshotHandle>,
@@ -41,7 +40,7 @@ impl StateMachine {
             let installing = replica.on_store("installing a snapshot", move || {
                 let (store, pins) = (&*of.store, &of.pins);
                 if snapshot.own {
-                    // The machine first: a manifest is there only for what it could take.
+                    // Restore first, so that a manifest is written only for a snapshot that the machine accepts.
                     of.restore(&manifest).map_err(CheckpointError::from)?;
                     checkpoint::finish(store, of.group, &manifest)?;
                     return Ok(manifest);
@@ -65,7 +64,7 @@ impl StateMachine {
 
 impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
     async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError> {
-        // Usually a checkpoint was completed and openraft only has to hear of it; if not, one is made now.
+        // Usually a completed checkpoint only needs reporting to openraft. Otherwise, write one now.
         let unreported = {
             let state = self.replica.state.lock();
             state.manifest.as_ref().and_then(Covering::log_id) > state.reported
@@ -139,7 +138,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                     if !*replica.ending.borrow() {
                         let why = format!("cannot install a snapshot of {}: {e}", replica.group);
                         *replica.broken.lock() = Some(why);
-                        // the log waits for this snapshot, and would forever
+                        // Unblock the log's purge, which would otherwise wait for this snapshot forever.
                         replica.end();
                     }
                     snapshot_error(&e)

@@ -72,12 +72,11 @@ pub struct SimCheckpoints {
 }
 
 impl SimCheckpoints {
-    /// An empty one.
     pub fn new() -> Self {
         SimCheckpoints::default()
     }
 
-    /// The power goes.
+    /// Simulates a power failure.
     pub fn crash(&self, dice: &mut Dice) {
         let mut state = self.state.lock();
         for change in std::mem::take(&mut state.unflushed) {
@@ -99,12 +98,12 @@ impl SimCheckpoints {
         self.state.lock().fail_after = Some(calls);
     }
 
-    /// Ends what [`SimCheckpoints::fail_after`] began.
+    /// Cancels [`SimCheckpoints::fail_after`].
     pub fn heal(&self) {
         self.state.lock().fail_after = None;
     }
 
-    /// Flips a bit of a stored chunk of `group`, chosen by the dice; false when there is none.
+    /// Flips a random bit in one of the group's chunks. Returns false if it has no chunks.
     pub fn flip_bit(&self, group: GroupId, dice: &mut Dice) -> bool {
         let mut state = self.state.lock();
         let keys: Vec<_> = state

@@ -7,10 +7,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// What is wrong with the disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Fault {
-    /// Nothing.
     #[default]
     None,
     /// Every fsync fails.
@@ -28,19 +26,17 @@ pub struct FaultyDisk {
 }
 
 impl FaultyDisk {
-    /// A disk without fault.
     pub fn new() -> Self {
         FaultyDisk::default()
     }
 
-    /// From now on, this is wrong with it.
     pub fn set(&self, fault: Fault) {
         *self.fault.lock() = fault;
     }
 
     fn check_write(&self) -> Result<()> {
         if *self.fault.lock() == Fault::Full {
-            // raft-engine knows a full disk by this word.
+            // raft-engine recognises a full disk by the word "nospace".
             return Err(Error::new(
                 ErrorKind::StorageFull,
                 "nospace: no space left on the simulated disk",
@@ -54,7 +50,6 @@ type RealHandle = <DefaultFileSystem as FileSystem>::Handle;
 type RealReader = <DefaultFileSystem as FileSystem>::Reader;
 type RealWriter = <DefaultFileSystem as FileSystem>::Writer;
 
-/// An open file.
 pub struct FaultyHandle {
     real: Arc<RealHandle>,
     disk: FaultyDisk,
@@ -74,7 +69,7 @@ impl Handle for FaultyHandle {
         match fault {
             Fault::Sync => Err(Error::other("a simulated fsync failed")),
             Fault::SlowSync(by) => {
-                // The fault itself: a disk that takes its time. Nothing is waited for.
+                // This sleep is the injected fault, not a wait for a condition.
                 #[allow(clippy::disallowed_methods)]
                 std::thread::sleep(by);
                 self.real.sync()
@@ -84,7 +79,6 @@ impl Handle for FaultyHandle {
     }
 }
 
-/// Writes to an open file.
 pub struct FaultyWriter {
     real: RealWriter,
     disk: FaultyDisk,
@@ -118,7 +112,6 @@ impl WriteExt for FaultyWriter {
     }
 }
 
-/// Reads from an open file.
 pub struct FaultyReader {
     real: RealReader,
 }

@@ -79,29 +79,28 @@ impl Disk {
 
 #[derive(Debug, Default)]
 struct State {
-    /// What readers see.
+    /// The state visible to readers.
     now: Disk,
-    /// What a crash cannot take away.
+    /// The state that survives a crash.
     safe: Disk,
-    /// The write that is under way: in `now`, not yet in `safe`.
+    /// The write in progress, which is in `now` but not yet in `safe`.
     under_way: Vec<Op>,
     writes: u64,
     fail_after: Option<u64>,
 }
 
-/// A log on a simulated disk. It stays when the host on it is dropped; then [`SimLog::crash`] it, and open it again.
+/// A log on a simulated disk. To simulate a restart, drop its host, call [`SimLog::crash`] and open a new host on it.
 #[derive(Debug, Default)]
 pub struct SimLog {
     state: Mutex<State>,
 }
 
 impl SimLog {
-    /// An empty one.
     pub fn new() -> Self {
         SimLog::default()
     }
 
-    /// The power goes: a write that was under way reached the disk, or did not, as the dice say.
+    /// Simulates a power failure, which randomly keeps or loses the write in progress.
     pub fn crash(&self, dice: &mut Dice) {
         let mut state = self.state.lock();
         let under_way = std::mem::take(&mut state.under_way);

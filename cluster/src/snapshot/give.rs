@@ -12,7 +12,7 @@ use sojourn_proto::cluster as proto;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The stream of one snapshot, with what has been sent on it.
+/// The rate-limited stream of one outgoing snapshot.
 struct PartStream {
     out: SnapshotOut,
     within: Duration,
@@ -21,7 +21,6 @@ struct PartStream {
     bytes_per_second: u64,
 }
 
-/// How the giving has ended.
 enum Ended {
     Installed(Vote),
     Broken(String),
@@ -30,7 +29,7 @@ enum Ended {
 type Answered = Option<Result<SnapshotAnswer, TransportError>>;
 
 impl PartStream {
-    /// The end that an answer means; `None` when it is only progress.
+    /// Converts a response to the transfer's outcome, or to `None` if it only reports progress.
     fn ended(answer: Answered) -> Option<Ended> {
         match answer {
             Some(Ok(SnapshotAnswer::TakenBytes(_))) => None,
@@ -50,9 +49,9 @@ impl PartStream {
         }
     }
 
-    /// Sends one part, when it is time for it and the receiver has room.
+    /// Sends one part as soon as the rate limit and the receiver allow.
     async fn send(&mut self, part: SnapshotPart, bytes: usize) -> Result<(), Ended> {
-        // Kept to an average since the beginning: a pause of the receiver may be caught up with.
+        // The limit applies to the average since the start, so the sender can catch up after a pause.
         let due = self.sent_bytes as f64 / self.bytes_per_second.max(1) as f64;
         let due = self.begun + Duration::from_secs_f64(due.min(86_400.0));
         self.sent_bytes += bytes as u64;
@@ -100,8 +99,8 @@ impl PartStream {
     }
 }
 
-/// Gives `snapshot` to `target`; returns the vote that it knows when it is there, or further. `within`: how long each
-/// step of the receiver may take.
+/// Sends `snapshot` to `target`, and returns the target's vote once it has installed the snapshot or is already past it.
+/// `within` is the timeout for each step.
 pub(crate) async fn give(
     transport: &dyn Transport,
     group: GroupId,
@@ -144,7 +143,7 @@ pub(crate) async fn give(
     }
 }
 
-/// Sends everything. Ends with what the receiver says last.
+/// Sends all parts and waits for the receiver's final response.
 async fn carry(
     stream: &mut PartStream,
     group: GroupId,

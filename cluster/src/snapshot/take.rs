@@ -15,10 +15,10 @@ use sojourn_proto::cluster as proto;
 use std::sync::Arc;
 use tokio::sync::mpsc;
 
-/// A snapshot's name may have this many bytes.
+/// The maximum length of a snapshot ID, in bytes.
 const MAX_ID: usize = 256;
 
-/// Takes the snapshot that node `from` sends for `group`, and tells it how that goes.
+/// Receives a snapshot from node `from`, and reports progress and the outcome to it.
 pub(crate) async fn take(
     group: Group,
     from: NodeId,
@@ -40,7 +40,7 @@ pub(crate) async fn take(
             SnapshotAnswer::Refused(proto::Refused { why, behind: false })
         }
     };
-    // When the leader is gone, it will ask again.
+    // If the leader has disconnected, it will retry.
     drop(answers.send(last).await);
 }
 
@@ -83,7 +83,7 @@ async fn take_all(
         .send(SnapshotAnswer::Wanted(wanted))
         .await
         .map_err(gone)?;
-    // It would only disturb the leader: it cannot own before its state is whole.
+    // This replica cannot own the group until its state is complete, so an election would only disrupt the leader.
     let _quiet = group.hold_back();
     let begun = replica.clone().begin_received().await;
     let mut received = begun.map_err(|e| e.to_string())?;

@@ -15,7 +15,7 @@ pub(super) enum GreetingError {
     Stranger(String),
 }
 
-/// The processes that this one speaks with.
+/// The process that is currently admitted for each node ID.
 #[derive(Debug, Default)]
 pub struct Admission {
     own: u64,
@@ -23,7 +23,7 @@ pub struct Admission {
 }
 
 impl Admission {
-    /// For the process with this id; none is admitted yet.
+    /// Creates an empty list for the process whose ID is `own`.
     pub fn of(own: u64) -> Admission {
         Admission {
             own,
@@ -39,7 +39,7 @@ impl Admission {
         self.admitted.write().insert(node, start);
     }
 
-    /// Whether this process is that node. Earlier versions have no id, and are believed.
+    /// Whether process `start` may act as `node`. Earlier releases have no process ID and are always admitted.
     pub fn admits(&self, node: NodeId, start: u64) -> bool {
         self.own == 0 || start == 0 || self.admitted.read().get(&node) == Some(&start)
     }

@@ -19,17 +19,15 @@ use tokio::net::TcpStream;
 use tonic::Status;
 use tonic::transport::{Channel, Endpoint, Uri};
 
-/// What was given as an address is none.
+/// An invalid peer address.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{address:?} is not a valid address, expected host:port: {why}")]
 pub struct AddressError {
-    /// What was given.
     pub address: String,
-    /// What is wrong with it.
     pub why: String,
 }
 
-/// Connects to peer ports. Clones share what they have loaded.
+/// Connects to peer ports. Clones share their certificates and routes.
 #[derive(Debug, Clone)]
 pub struct Dialer {
     connect_within: Duration,
@@ -41,11 +39,8 @@ pub struct Dialer {
 }
 
 impl Dialer {
-    /// Connects as `cfg` says; which node and which cluster it is for does not matter. With TLS, must be called within a
-    /// tokio runtime.
-    ///
-    /// # Errors
-    /// Certificates that cannot be used.
+    /// Ignores the node and cluster IDs in `cfg`. With TLS, this needs a tokio runtime and fails if the certificates are
+    /// unusable.
     pub fn new(cfg: &PeerConfig) -> Result<Dialer, OpenError> {
         let keys = cfg.tls.as_ref().map(Keys::open).transpose()?;
         Ok(Dialer {
@@ -61,17 +56,14 @@ impl Dialer {
         self.keys.as_ref()
     }
 
-    /// A connection to `address`, host:port, made when it is first used and again when it breaks. Must be called within
+    /// Returns a channel to `address` (host:port) that connects lazily and reconnects automatically. Must be called within
     /// a tokio runtime.
-    ///
-    /// # Errors
-    /// No address.
     pub fn channel_to(&self, address: &str) -> Result<Channel, AddressError> {
         let endpoint = self.endpoint(address)?;
         Ok(endpoint.connect_with_connector_lazy(tower::service_fn(self.opening(address))))
     }
 
-    /// The same, connected; an error says with its causes why not.
+    /// Connects immediately. The error includes its chain of causes.
     pub(super) async fn connect(&self, address: &str) -> Result<Channel, String> {
         let endpoint = self.endpoint(address).map_err(|e| e.to_string())?;
         let opening = tower::service_fn(self.opening(address));
@@ -193,7 +185,7 @@ impl Dialer {
 
 type Opening = BoxFuture<'static, io::Result<TokioIo<Probed>>>;
 
-/// What a call was answered with, or why it broke.
+/// Formats a gRPC status with its causes.
 pub(super) fn reason(status: &Status) -> String {
     match std::error::Error::source(status) {
         None => status.message().to_owned(),
@@ -201,13 +193,13 @@ pub(super) fn reason(status: &Status) -> String {
     }
 }
 
-/// An error with its causes: tonic's own words are only "transport error".
+/// Formats an error with its causes, because tonic's own message is just "transport error".
 pub fn chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(inner) = cause {
         let more = inner.to_string();
-        // Some say no more than their cause does.
+        // Some errors already include their cause.
         if !text.ends_with(&more) {
             text = format!("{text}: {more}");
         }

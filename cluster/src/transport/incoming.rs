@@ -17,21 +17,21 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tonic::transport::server::Connected;
 
-/// What a client without TLS begins with: the preface of HTTP/2.
+/// The start of the HTTP/2 preface, which identifies a plaintext client.
 const PREFACE: &[u8] = b"PRI";
-/// Settings that say nothing, then a going away with error 12, which is too little security, and why, in HTTP/2.
+/// The HTTP/2 response to a plaintext client: empty SETTINGS, then GOAWAY with `INADEQUATE_SECURITY` and an explanation.
 const SETTINGS: &[u8] = b"\0\0\0\x04\0\0\0\0\0";
 const GO_AWAY: &[u8] = b"\x07\0\0\0\0\0\0\0\0\0\0\0\0\x0c";
 const WANTS_TLS: &[u8] = b"this peer port wants TLS, and certificates of both sides";
-/// Of what a client without TLS says, this much is read before it is hung up on.
+/// How much to read from a rejected plaintext client before closing its connection.
 const HEARD_OUT_BYTES: u64 = 64 << 10;
 
-/// Accepts; what comes beyond the limit is closed at once.
+/// Accepts connections, and immediately closes any that exceed the limit.
 pub(super) struct Incoming {
     listener: TcpListener,
     shared: Arc<Shared>,
     keys: Option<Arc<Keys>>,
-    /// Connections that are not yet through with TLS; they count.
+    /// TLS handshakes in progress, which count towards the connection limit.
     greeted: FuturesUnordered<BoxFuture<'static, Option<Counted>>>,
 }
 
@@ -55,14 +55,14 @@ impl Stream for Incoming {
         loop {
             let (stream, from) = match this.listener.poll_accept(cx) {
                 Poll::Pending => break,
-                // tonic waits a moment and goes on.
+                // tonic pauses briefly and keeps accepting.
                 Poll::Ready(Err(e)) => return Poll::Ready(Some(Err(e))),
                 Poll::Ready(Ok(accepted)) => accepted,
             };
             let Some(place) = ConnectionSlot::take(&this.shared) else {
                 continue;
             };
-            // Frames are small and a caller waits for each; without it they would only be slower.
+            // Frames are small and latency-sensitive. If this fails, they are merely slower.
             drop(stream.set_nodelay(true));
             match &this.keys {
                 None => {
@@ -81,7 +81,7 @@ impl Stream for Incoming {
             match this.greeted.poll_next_unpin(cx) {
                 Poll::Ready(Some(Some(counted))) => return Poll::Ready(Some(Ok(counted))),
                 Poll::Ready(Some(None)) => {}
-                // With none to wait for, the listener wakes this.
+                // If no handshake is pending, the listener wakes this task.
                 Poll::Ready(None) | Poll::Pending => return Poll::Pending,
             }
         }
@@ -126,19 +126,19 @@ async fn greet(
     None
 }
 
-/// Tells a client without TLS why it is sent away, in words that it reads.
+/// Tells a plaintext client, in HTTP/2, that TLS is required.
 async fn say_why(mut stream: TcpStream) {
     let length = u32::try_from(8 + WANTS_TLS.len()).unwrap_or(u32::MAX);
     let length = length.to_be_bytes();
     let answer = [SETTINGS, &length[1..], GO_AWAY, WANTS_TLS].concat();
-    // It may be gone. Else it is heard out: closing a socket with unread bytes would discard the answer.
+    // Drain the client's data, because closing a socket with unread bytes would discard the response.
     if stream.write_all(&answer).await.is_ok() && stream.shutdown().await.is_ok() {
         let mut rest = stream.take(HEARD_OUT_BYTES);
         drop(tokio::io::copy(&mut rest, &mut tokio::io::sink()).await);
     }
 }
 
-/// A place among the connections that there may be.
+/// Counts towards the connection limit until it is dropped.
 struct ConnectionSlot {
     shared: Arc<Shared>,
 }
@@ -164,7 +164,7 @@ impl Drop for ConnectionSlot {
     }
 }
 
-/// A connection that is counted while it lasts.
+/// A connection that holds a [`ConnectionSlot`].
 pub(super) struct Counted {
     wire: Wire,
     _place: ConnectionSlot,

@@ -20,7 +20,7 @@ use tonic::transport::Channel;
 
 /// Messages that tonic may have taken from the queue and not yet put on the wire.
 const MESSAGES_AHEAD: usize = 2;
-/// The number and the group of a frame, and the lengths around it.
+/// An allowance for a frame's number, group and length prefixes.
 const FRAME_OVERHEAD: usize = 32;
 
 type Answer = Result<FrameBody, TransportError>;
@@ -28,10 +28,10 @@ type Answer = Result<FrameBody, TransportError>;
 pub(super) type AddressBook = BTreeMap<NodeId, String>;
 
 enum State {
-    /// Questions wait for the outcome.
+    /// Requests are queued until the attempt finishes.
     Connecting,
     Up,
-    /// Questions fail at once, for this reason.
+    /// Requests fail immediately with this reason.
     Down(String),
 }
 
@@ -55,9 +55,9 @@ struct Inner {
 pub(super) struct Link {
     to: NodeId,
     inner: Mutex<Inner>,
-    /// There is something to send.
+    /// Signals that a frame has been queued.
     filled: Notify,
-    /// It is worth trying to connect again.
+    /// Cuts the reconnection backoff short.
     nudge: Notify,
     /// The route has changed.
     rerouted: Notify,
@@ -66,7 +66,7 @@ pub(super) struct Link {
     message_bytes: usize,
 }
 
-/// Forgets the question when the caller no longer waits.
+/// Cancels a pending request when it is dropped.
 struct Question {
     link: Arc<Link>,
     number: u64,
@@ -186,21 +186,21 @@ impl Link {
         Ok((question, rx))
     }
 
-    /// Asks, and waits at most `within`.
+    /// Sends a request and waits up to `within` for the response.
     pub(super) fn ask(
         self: Arc<Self>,
         group: GroupId,
         body: FrameBody,
         within: Duration,
     ) -> impl Future<Output = Answer> + Send + 'static {
-        // Put at once, not when first polled: questions of one caller keep their order.
+        // Queue now rather than on the first poll, so that a caller's requests stay in order.
         let put = self.put(group, body);
         let node = self.to;
         async move {
             let (_question, answer) = put?;
             match tokio::time::timeout(within, answer).await {
                 Ok(Ok(answer)) => answer,
-                // The sender goes only with the link itself.
+                // The sender is dropped only when the link is.
                 Ok(Err(_)) => Err(TransportError::Unreachable {
                     node,
                     why: "the transport has stopped".to_owned(),
@@ -210,7 +210,7 @@ impl Link {
         }
     }
 
-    /// The next frames to send, up to about `most` bytes; those that nobody waits for are left out.
+    /// Dequeues up to about `most` bytes of frames, skipping cancelled requests.
     fn take(&self, most: usize) -> Vec<Frame> {
         let mut inner = self.inner.lock();
         let mut frames = Vec::new();
@@ -256,7 +256,7 @@ impl Link {
         self.inner.lock().state = state;
     }
 
-    /// Whatever waits fails: there is no connection.
+    /// Marks the link as down and fails all pending requests.
     fn down(&self, why: &str) {
         let mut inner = self.inner.lock();
         inner.state = State::Down(why.to_owned());
@@ -269,13 +269,13 @@ impl Link {
                 node: self.to,
                 why: why.to_owned(),
             }));
-            // As in `answered`.
+            // The caller may have stopped waiting.
             drop(sent);
         }
     }
 }
 
-/// Keeps the link: connects, carries, and connects again, until `ended`.
+/// Runs the link, reconnecting as needed, until `ended` is set.
 pub(super) async fn keep(
     link: Arc<Link>,
     cfg: Arc<PeerConfig>,
@@ -323,12 +323,12 @@ pub(super) async fn keep(
     link.down("this node is stopping");
 }
 
-/// Until it is true, or can no longer become so.
+/// Waits until `ended` is set or its sender is dropped.
 pub(super) async fn until(ended: &mut watch::Receiver<bool>) {
     drop(ended.wait_for(|ended| *ended).await);
 }
 
-/// Until the book has another address for the node.
+/// Waits until the node's address changes.
 async fn moved(book: &mut watch::Receiver<AddressBook>, node: NodeId, address: &str) {
     let other = book.wait_for(|book| book.get(&node).map(String::as_str) != Some(address));
     if other.await.is_err() {
@@ -337,7 +337,6 @@ async fn moved(book: &mut watch::Receiver<AddressBook>, node: NodeId, address: &
     }
 }
 
-/// A connection to the node at `address`.
 pub(super) async fn connect(
     cfg: &PeerConfig,
     dialer: &Dialer,
@@ -349,7 +348,7 @@ pub(super) async fn connect(
         .max_encoding_message_size(cfg.limit_bytes()))
 }
 
-/// One stream, from connecting to its end. Answers why it ended.
+/// Connects and runs one stream, and returns the reason why it ended.
 async fn session(
     link: &Link,
     cfg: &PeerConfig,

@@ -29,9 +29,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::Routes;
 use tonic::transport::Channel;
 
-/// The version of what nodes say to one another.
+/// The version of the peer protocol.
 pub const PROTOCOL: u32 = 1;
-/// The lengths and numbers around the frames of a message.
+/// An allowance for the encoding overhead around a message's frames.
 const MESSAGE_OVERHEAD: usize = 64 << 10;
 
 /// Settings of the transport. Sizes in bytes.
@@ -41,37 +41,37 @@ pub struct PeerConfig {
     pub node: NodeId,
     /// The cluster's id. Nodes of another cluster are refused.
     pub cluster: String,
-    /// Where other nodes reach this one; port 0 takes a free one.
+    /// The address to listen on. Port 0 selects a free port.
     pub listen: SocketAddr,
-    /// Frames that may wait to be sent to one node. 4,096.
+    /// The maximum number of frames queued for one node.
     pub queue_frames: usize,
-    /// Bytes that may wait to be sent to one node; a single frame always may. 32 MiB.
+    /// The maximum number of bytes queued for one node. A single frame may exceed it.
     pub queue_bytes: usize,
-    /// Frames that wait are sent together up to about this size. 1 MiB.
+    /// Queued frames are batched into messages of up to about this size.
     pub send_bytes: usize,
-    /// The largest frame. 33 MiB: an entry of the largest size that a host takes, and what is around it.
+    /// The maximum size of a frame. It must fit the host's largest entry plus overhead.
     pub message_bytes: usize,
-    /// Questions of one stream that are answered at the same time; while there are more, nothing is read. 1,024.
+    /// The maximum number of concurrent requests per incoming stream. Reading pauses at the limit.
     pub serving_frames: usize,
-    /// Connections from other nodes. 256.
+    /// The maximum number of incoming connections.
     pub connections: usize,
-    /// Streams and calls that one connection may have open; more wait with the caller. 1,024.
+    /// The maximum number of concurrent streams and calls per connection. Further calls wait on the client.
     pub streams: u32,
-    /// How long connecting and greeting may take. 1 s.
+    /// The timeout for connecting and exchanging greetings.
     pub connect_within: Duration,
-    /// The shortest pause before connecting again. 20 ms.
+    /// The minimum reconnection backoff.
     pub retry_min: Duration,
-    /// The longest. 250 ms: a node that comes back must hear of its leader before it stands for election.
+    /// The maximum backoff. It must be short, so that a restarted node hears from its leader before it stands for election.
     pub retry_max: Duration,
-    /// TLS in both directions, on every connection; `None` for none.
+    /// Enables mutual TLS on every connection.
     pub tls: Option<PeerTls>,
     /// With `tls`, also accepts connections without it, and falls back to them. This lets nodes switch one at a time.
     pub allows_plain: bool,
-    /// An idle connection is tested this often, and given up when nothing comes back for as long. 2 s.
+    /// The interval and timeout of keep-alive pings.
     pub keep_alive: Duration,
     /// Connects through a third node while the direct link to a peer is down. Off by default.
     pub detours: bool,
-    /// Which processes are spoken with; by default, all.
+    /// The processes that may act as peers. By default, all may.
     pub admission: Arc<Admission>,
 }
 
@@ -101,7 +101,7 @@ impl Default for PeerConfig {
 }
 
 impl PeerConfig {
-    /// What a message may have on the wire.
+    /// The maximum size of an encoded message.
     pub(super) fn limit_bytes(&self) -> usize {
         self.message_bytes
             .saturating_add(self.send_bytes)
@@ -140,11 +140,11 @@ impl PeerConfig {
     }
 }
 
-/// The first words of a stream.
+/// Validates the first message of a stream.
 pub(super) struct Greeting;
 
 impl Greeting {
-    /// Whether the other side is one to talk to: node `expected`, or any other node. Answers which it is.
+    /// Checks that the sender is an admitted peer, and is node `expected` if that is given. Returns its ID.
     pub(super) fn check(
         hello: Option<&Hello>,
         cfg: &PeerConfig,
@@ -198,7 +198,7 @@ impl Greeting {
     }
 }
 
-/// What the transport shares with its tasks.
+/// State shared between the transport and its tasks.
 pub(super) struct Shared {
     pub(super) cfg: Arc<PeerConfig>,
     pub(super) dialer: Dialer,
@@ -221,11 +221,11 @@ pub(super) struct Counts {
 /// The transport between real nodes.
 pub struct PeerTransport {
     shared: Arc<Shared>,
-    /// Where its tasks run, whichever runtime calls.
+    /// The runtime for the transport's tasks, regardless of the caller's runtime.
     runtime: Handle,
     address: SocketAddr,
     listener: Mutex<Option<TcpListener>>,
-    /// What else is served on the port.
+    /// Additional services on the peer port.
     routes: Mutex<Routes>,
 }
 
@@ -245,10 +245,10 @@ impl Drop for PeerTransport {
 }
 
 impl PeerTransport {
-    /// Listens. Nothing is answered before a host is opened with it. Must be called within a tokio runtime.
+    /// Binds the peer port. Requests are served only once a host is opened with it. Must be called within a tokio runtime.
     ///
     /// # Errors
-    /// Settings that make no sense; certificates that cannot be used; an address that cannot be had.
+    /// The settings are invalid, the certificates are unusable, or the address cannot be bound.
     pub async fn bind(cfg: PeerConfig) -> Result<Arc<PeerTransport>, OpenError> {
         cfg.check()?;
         let bound = TcpListener::bind(cfg.listen).await;
@@ -256,8 +256,7 @@ impl PeerTransport {
         PeerTransport::on(cfg, listener)
     }
 
-    /// The same on a socket that listens already; `cfg.listen` is not looked at. For a node that must tell its port
-    /// before it is given its id.
+    /// Uses an existing listener instead of `cfg.listen`, for a node that must announce its port before it has an ID.
     ///
     /// # Errors
     /// If the settings are invalid, or the certificates or socket are unusable.
@@ -283,9 +282,8 @@ impl PeerTransport {
         }))
     }
 
-    /// Serves `routes` on the same port, beside what nodes say to one another. To be called before the host is opened;
-    /// a second call replaces the first. Who calls them is not asked for a greeting, and how large their messages may
-    /// be is theirs to say.
+    /// Adds `routes` to the peer port, replacing any added earlier. Call this before opening the host. These services
+    /// require no greeting, and set their own message size limits.
     pub fn serve_also(&self, routes: Routes) {
         if self.listener.lock().is_none() {
             tracing::error!("ignoring services that were added after the transport started");
@@ -294,8 +292,8 @@ impl PeerTransport {
         *self.routes.lock() = routes;
     }
 
-    /// A connection to a node for other services than this one's, made when it is first used and again when it breaks.
-    /// Its windows are not those of the frames. All callers share one; another is made when the node's address changes.
+    /// Returns the shared channel to a node's additional services. It connects lazily, reconnects automatically, and is
+    /// replaced when the node's address changes. Its flow control is independent of Raft traffic.
     ///
     /// # Errors
     /// `Unreachable`, if the node's address is unknown or invalid.
@@ -314,7 +312,7 @@ impl PeerTransport {
         Ok(channel)
     }
 
-    /// The connections of [`PeerTransport::channel`], without those to nodes that are nowhere any more.
+    /// Locks the cached channels, after dropping those to nodes that no longer have an address.
     fn shared_channels(&self) -> parking_lot::MutexGuard<'_, BTreeMap<NodeId, (String, Channel)>> {
         let mut channels = self.shared.channels.lock();
         let book = self.shared.book.borrow();
@@ -322,22 +320,18 @@ impl PeerTransport {
         channels
     }
 
-    /// A new connection to host:port, whichever node that is, made when it is first used.
-    ///
-    /// # Errors
-    /// No address.
+    /// Returns a new channel to `address` (host:port), which connects lazily.
     pub fn channel_to(&self, address: &str) -> Result<Channel, AddressError> {
         let _runtime = self.runtime.enter();
         self.shared.dialer.channel_to(address)
     }
 
-    /// Where it listens.
     pub fn local_addr(&self) -> SocketAddr {
         self.address
     }
 
-    /// Notes where a node is, as host:port, or that it is nowhere. A stream to another address is closed, and one to
-    /// this address opened: a node that comes back hears of its leaders the sooner.
+    /// Sets or clears a node's address (host:port), closing any stream to the old one. Connects immediately, so that a
+    /// restarted node hears from its leaders sooner.
     pub fn set_address(&self, node: NodeId, address: Option<String>) {
         let known = address.is_some();
         self.shared.book.send_if_modified(|book| match address {
@@ -353,14 +347,14 @@ impl PeerTransport {
         }
     }
 
-    /// From now on this process of a node is spoken with, at this address, and no other.
+    /// Makes `start` the only process that is admitted as `node`, and sets its address.
     pub fn admit(&self, node: NodeId, start: u64, address: String) {
         self.shared.cfg.admission.admit(node, start);
         self.set_address(node, Some(address));
         self.link(node).nudge();
     }
 
-    /// Serves `routes` and no group: for a node that has no cluster yet.
+    /// Serves only `routes`, for a node that has not joined a cluster yet.
     pub fn serve_only(&self, routes: Routes) {
         if let Some(listener) = self.listener.lock().take() {
             let incoming = Incoming::new(listener, self.shared.clone());
@@ -372,12 +366,11 @@ impl PeerTransport {
         }
     }
 
-    /// Where the nodes are.
     pub fn addresses(&self) -> BTreeMap<NodeId, String> {
         self.shared.book.borrow().clone()
     }
 
-    /// The link to a node, begun if there is none.
+    /// Returns the link to a node, starting it if necessary.
     fn link(&self, to: NodeId) -> Arc<Link> {
         let mut links = self.shared.links.lock();
         links
@@ -432,7 +425,7 @@ impl Transport for PeerTransport {
             let unreachable = |why: String| TransportError::Unreachable { node: to, why };
             let address =
                 address.ok_or_else(|| unreachable("its address is unknown".to_owned()))?;
-            // A connection of its own: its windows are not those of the frames.
+            // Use a separate connection, so that a snapshot does not share flow control with Raft traffic.
             let connecting = link::connect(&cfg, &dialer, &address);
             let mut client = match tokio::time::timeout(cfg.connect_within, connecting).await {
                 Ok(connected) => connected.map_err(unreachable)?,
@@ -444,7 +437,7 @@ impl Transport for PeerTransport {
             let (parts, given) = mpsc::channel(SNAPSHOT_PARTS);
             let (tell, answers) = mpsc::channel(SNAPSHOT_PARTS);
             let mut hello = Some(cfg.greeting(to));
-            // Ends with `parts`: the receiver of the snapshot must see that no more will come.
+            // The stream must end when `parts` is dropped, so that the receiver stops waiting.
             let given = ReceiverStream::new(given).map(move |part| PartMessage {
                 hello: hello.take(),
                 part: Some(part),
@@ -482,7 +475,7 @@ impl Transport for PeerTransport {
                 };
                 tokio::select! {
                     () = link::until(&mut ended) => {}
-                    // The giver has given up, or has the answer that it wanted: the connection is closed too.
+                    // The sender has finished or given up, so close the connection.
                     () = tell.closed() => {}
                     () = listen => {}
                 }

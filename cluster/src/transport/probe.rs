@@ -9,19 +9,18 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 
-/// What a client says first.
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-/// The head of a frame: three bytes of length, the type, flags, four bytes of stream.
+/// The size of an HTTP/2 frame header: length (3 bytes), type, flags and stream ID (4 bytes).
 const HEAD: usize = 9;
 const SETTINGS: u8 = 4;
 const GO_AWAY: u8 = 7;
-/// In front of the words of a going away: the last stream, and the error.
+/// The size of the stream ID and error code that precede a GOAWAY frame's message.
 const GO_AWAY_NUMBERS: usize = 8;
-/// Words beyond this are not listened to.
+/// The largest GOAWAY payload that is read.
 const MAX_WORDS: usize = 1024;
 
-/// A connection on which the first words have been sent: sent again they are dropped, and the answer is read as if it
-/// came then.
+/// A connection whose preface has already been sent. It discards the HTTP/2 client's own preface, and replays the response
+/// that the probe consumed.
 pub(super) struct Probed {
     wire: Wire,
     unsaid: usize,
@@ -37,7 +36,7 @@ fn strange(found: &[u8]) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what)
 }
 
-/// Says the first words and waits for the answer.
+/// Sends the preface and checks the response.
 pub(super) async fn probe(mut wire: Wire) -> io::Result<Probed> {
     wire.write_all(PREFACE).await?;
     wire.flush().await?;
@@ -46,7 +45,7 @@ pub(super) async fn probe(mut wire: Wire) -> io::Result<Probed> {
     if heard.get(3) != Some(&SETTINGS) {
         return Err(strange(&heard));
     }
-    // A server of ours that refuses a client sends empty settings first; others have something in them.
+    // A Sojourn server sends empty settings only when it is about to reject the client.
     if heard.starts_with(&[0, 0, 0]) {
         let mut head = [0; HEAD];
         wire.read_exact(&mut head).await?;

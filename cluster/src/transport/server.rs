@@ -23,7 +23,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Messages with answers that may wait for the network.
+/// The number of response messages that may be queued for sending.
 const ANSWERS_AHEAD: usize = 4;
 
 /// Serves the peer port.
@@ -115,7 +115,7 @@ impl Server {
                         Ok(Some(message)) => message,
                         Ok(None) => return,
                         Err(status) => {
-                            // What cannot be read ends the stream; the node goes on.
+                            // A malformed message ends only this stream.
                             let why = format!("a message cannot be read: {}", status.message());
                             drop(answers.send(Err(Status::invalid_argument(why))).await);
                             return;
@@ -123,7 +123,7 @@ impl Server {
                     };
                     let Ok(node) = self.node() else { return };
                     if !self.shared.cfg.admission.admits(from, start) {
-                        // another process has become that node meanwhile
+                        // Another process has since been admitted as that node.
                         return;
                     }
                     for frame in message.frames {
@@ -137,7 +137,7 @@ impl Server {
                 tokio::task::yield_now().await;
             }
             let mut frames: Vec<Frame> = answered.into_iter().collect();
-            // What else is ready goes with it.
+            // Batch any other responses that are ready.
             while let Some(Some(more)) = running.next().now_or_never() {
                 frames.push(more);
             }
@@ -186,7 +186,7 @@ impl Server {
             }
         };
         let mut hello = Some(self.shared.cfg.greeting(from));
-        // Each owns its end: when the giver is gone, nothing may wait for room in a channel that nobody reads.
+        // Each future owns its channel end, so that nothing blocks on an unread channel after the sender disconnects.
         let saying = async move {
             while let Some(answer) = replies.recv().await {
                 let message = AnswerMessage {
@@ -200,15 +200,15 @@ impl Server {
         };
         tokio::select! {
             () = until(&mut ended) => {}
-            // When the last part is read, or the giver is gone, the answer still has to come.
+            // The final response is still due after the input has ended.
             () = async { reading.await; std::future::pending().await } => {}
-            // When it is taken or refused, whatever else may come is of no use.
+            // Once the snapshot is installed or rejected, further parts are irrelevant.
             ((), ()) = async { tokio::join!(taking, saying) } => {}
         }
     }
 }
 
-/// Answers one frame; a panic while answering would only end the stream, without an answer to the caller.
+/// Handles one frame. A panic here would end the stream without a response.
 async fn answer(node: Arc<dyn Serve>, from: NodeId, frame: Frame) -> Frame {
     let body = match frame.body {
         Some(body) => node.answer(from, GroupId(frame.group), body).await,

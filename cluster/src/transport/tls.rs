@@ -17,16 +17,16 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
-/// The files of TLS, in PEM. They are looked at every 5 s and when a handshake has failed: new ones count for the
-/// connections made from then on, and broken ones change nothing but the log.
+/// The PEM files for TLS. They are checked every 5 s and after a failed handshake. Changes apply to new connections, and
+/// invalid files are logged and ignored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PeerTls {
-    /// This node's certificate, and those between it and the authority. It must be good for both directions, and name
-    /// what other nodes call this one by: the host of its address.
+    /// This node's certificate and any intermediates. It must allow both client and server authentication, and be valid for
+    /// the host in this node's address.
     pub cert: PathBuf,
     /// Its private key.
     pub key: PathBuf,
-    /// The authority, or several, whose certificates are trusted.
+    /// The certificates of one or more trusted authorities.
     pub ca: PathBuf,
 }
 
@@ -35,7 +35,7 @@ struct Loaded {
     client: Arc<ClientConfig>,
 }
 
-/// The keys of this node, as they were last found good.
+/// The most recent valid TLS configuration.
 pub(super) struct Keys {
     files: PeerTls,
     loaded: Arc<Reloading<Loaded>>,
@@ -66,7 +66,7 @@ impl Keys {
         self.loaded.figures()
     }
 
-    /// Greets a client that has connected. An error says what was wrong with it.
+    /// Performs the server side of the handshake.
     pub(super) async fn accept(&self, stream: TcpStream) -> Result<TlsStream<TcpStream>, String> {
         let acceptor = TlsAcceptor::from(self.loaded.get().server.clone());
         let accepted = acceptor.accept(stream).await;
@@ -76,7 +76,7 @@ impl Keys {
         })
     }
 
-    /// Greets the node at `host`, to which `stream` leads.
+    /// Performs the client side of the handshake with `host`.
     pub(super) async fn connect<S: AsyncRead + AsyncWrite + Unpin>(
         &self,
         host: &str,
@@ -89,14 +89,14 @@ impl Keys {
         connected.map(TlsStream::from).map_err(|e| self.explain(&e))
     }
 
-    /// What failed on a connection with TLS, in words.
+    /// Rewords a TLS error for the operator, and triggers a check for new certificates.
     pub(super) fn explain(&self, error: &io::Error) -> io::Error {
         self.loaded.nudge();
         io::Error::new(error.kind(), explained(error, &self.files))
     }
 }
 
-/// What a failed handshake means.
+/// Describes a failed handshake for the operator.
 fn explained(error: &io::Error, files: &PeerTls) -> String {
     let inner = error
         .get_ref()

@@ -22,7 +22,7 @@ struct LedgerState {
     waiting: u64,
 }
 
-/// What a ledger wrote durably beside its checkpoints.
+/// The ledger's durable history, which is separate from its checkpoints.
 #[derive(Default, Clone)]
 pub struct History {
     pub lines: BTreeMap<String, Line>,

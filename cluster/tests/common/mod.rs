@@ -1,4 +1,4 @@
-//! What the tests of this crate share, and its benches: a toy machine ([`ledger`]), and hosts and groups opened on it.
+//! Helpers for tests and benchmarks: a toy state machine ([`ledger`]), and hosts and groups that run it.
 
 #![allow(dead_code, unused_imports)] // the benches use a part
 
@@ -68,14 +68,14 @@ pub async fn join(host: &Host, id: GroupId, ledger: &Arc<Ledger>) -> Group {
         .expect("the group opens")
 }
 
-/// The same, on a new ledger that nobody looks at, and waits until it is owned.
+/// Opens a single-voter group on a new ledger, and waits for ownership.
 pub async fn own(host: &Host, id: GroupId) -> Group {
     let group = join(host, id, &Ledger::new()).await;
     owned(&group).await;
     group
 }
 
-/// A host with [`SHARD`] on a new ledger: open, not yet owned.
+/// Opens a host with [`SHARD`] on a new ledger, without waiting for ownership.
 pub async fn open_shard(cfg: HostConfig) -> (Host, Group, Arc<Ledger>) {
     let host = Host::open(cfg).await.expect("the host opens");
     let ledger = Ledger::new();
@@ -83,14 +83,14 @@ pub async fn open_shard(cfg: HostConfig) -> (Host, Group, Arc<Ledger>) {
     (host, group, ledger)
 }
 
-/// The same, owned.
+/// Like [`open_shard`], but waits for ownership.
 pub async fn own_shard(cfg: HostConfig) -> (Host, Group, Arc<Ledger>) {
     let (host, group, ledger) = open_shard(cfg).await;
     owned(&group).await;
     (host, group, ledger)
 }
 
-/// Makes a checkpoint; answers what it covers.
+/// Writes a checkpoint and returns its position.
 pub async fn checkpoint(group: &Group) -> Position {
     group
         .checkpoint_now()
@@ -100,14 +100,14 @@ pub async fn checkpoint(group: &Group) -> Position {
         .expect("a position")
 }
 
-/// Why the host has stopped, once it has.
+/// Waits for the host to fail.
 pub async fn failure(host: &Host) -> Failure {
     let mut failed = host.failed();
     let failed = failed.wait_for(Option::is_some).await;
     failed.expect("open").clone().expect("a failure")
 }
 
-/// Looks until it holds.
+/// Polls until the condition holds.
 pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     let deadline = soon();
     while !holds() {

@@ -1,4 +1,4 @@
-//! The ledger with a history of its own: every line as it was applied, durable at each checkpoint, given to other nodes.
+//! A ledger that also keeps a history of applied lines, persists it at each checkpoint and sends it with snapshots.
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-/// What a node's history disk holds; outlives the machine.
+/// A node's durable history, which outlives the state machine.
 #[derive(Default)]
 pub struct Chronicle {
     pub lines: BTreeMap<Position, String>,
@@ -191,7 +191,7 @@ impl Machine for Keeper {
         }
         let mut chronicle = self.chronicle.lock();
         for (at, line) in decode(piece)? {
-            // Pieces come in order, so what has come is without a gap.
+            // Pieces arrive in order, so the history has no gaps.
             chronicle.upto = chronicle.upto.max(Some(at));
             chronicle.lines.insert(at, line);
         }

@@ -48,7 +48,7 @@ pub struct World {
     parts: BTreeMap<NodeId, Part>,
     /// The piece of history that each node started from now on refuses, once.
     pub refuse: u64,
-    /// With what TLS nodes are started from now on.
+    /// The TLS settings for nodes that start from now on.
     pub tls: Option<PeerTls>,
     /// Changes a node's settings before it opens.
     pub settings: fn(&mut HostConfig),
@@ -114,7 +114,7 @@ impl World {
         self.restart(id).await;
     }
 
-    /// Starts a node on the disk that it has.
+    /// Starts a node on its existing data directory.
     pub async fn restart(&mut self, id: NodeId) {
         let dir: PathBuf = self.dirs[&id].path().to_owned();
         let runtime = driver();
@@ -176,7 +176,7 @@ impl World {
         }
     }
 
-    /// Ends a node as a kill would: every task where it is.
+    /// Stops a node abruptly, as if its process had been killed.
     pub async fn kill(&mut self, id: NodeId) {
         let node = self.nodes.remove(&id).expect("it runs");
         self.wires.moved(id, None);
@@ -194,7 +194,7 @@ impl World {
         &self.nodes[&id]
     }
 
-    /// The node that owns the group, once one does. With two claiming it, the one of the higher term.
+    /// Waits for an owner. If two nodes claim ownership, returns the one with the higher term.
     pub async fn owner(&self) -> NodeId {
         self.owner_among(|_| true).await
     }
@@ -214,7 +214,7 @@ impl World {
         found.expect("waited for it")
     }
 
-    /// Proposes to the owner of the group, again and again until it is applied.
+    /// Proposes `text` to the owner, retrying until it is applied.
     pub async fn say(&self, text: &str) -> Proposed {
         let deadline = soon();
         loop {
@@ -229,7 +229,7 @@ impl World {
         }
     }
 
-    /// Waits until all nodes have applied the same, and looks that it is the same state.
+    /// Waits until all nodes reach the same position, and asserts that their states match.
     pub async fn agree(&self) {
         let seen = Mutex::new(String::new());
         let same = || {
@@ -275,7 +275,7 @@ impl Node {
         term(self).is_some()
     }
 
-    /// Makes a checkpoint, and waits until the log behind it is gone.
+    /// Writes a checkpoint, and waits until the entries that it covers are purged.
     pub async fn checkpoint_and_purge(&self) -> Position {
         let at = crate::common::checkpoint(&self.group).await;
         let group = self.group.clone();

@@ -16,15 +16,15 @@ use tokio::sync::watch;
 struct Wire {
     address: SocketAddr,
     to: Arc<Mutex<Option<SocketAddr>>>,
-    /// Whether bytes of the one that connects go on.
+    /// Whether bytes flow from the client to the server.
     there: watch::Sender<bool>,
-    /// Whether bytes of the one that serves go back.
+    /// Whether bytes flow from the server to the client.
     back: watch::Sender<bool>,
     /// Counts how often all connections were broken.
     broken: watch::Sender<u64>,
 }
 
-/// All of them. Bytes that are held arrive when the wire is open again, as TCP would have it.
+/// The proxies between all nodes. As with TCP, held bytes are delivered once the link is restored.
 #[derive(Default)]
 pub struct Wires {
     /// Bytes a second that each direction carries; 0 is no limit.
@@ -52,7 +52,7 @@ impl Wires {
         address
     }
 
-    /// A node is somewhere else now, or nowhere.
+    /// Sets or clears a node's real address.
     pub fn moved(&self, node: NodeId, address: Option<SocketAddr>) {
         for ((_, to), wire) in &*self.wires.lock() {
             if *to == node {
@@ -61,7 +61,7 @@ impl Wires {
         }
     }
 
-    /// What `from` says does not reach `to`.
+    /// Blocks or unblocks traffic from `from` to `to`.
     pub fn hold(&self, from: NodeId, to: NodeId, held: bool) {
         let wires = self.wires.lock();
         if let Some(wire) = wires.get(&(from, to)) {
@@ -79,7 +79,7 @@ impl Wires {
         }
     }
 
-    /// Neither of the two hears the other.
+    /// Blocks or unblocks traffic between two nodes in both directions.
     pub fn part(&self, one: NodeId, other: NodeId, parted: bool) {
         self.hold(one, other, parted);
         self.hold(other, one, parted);

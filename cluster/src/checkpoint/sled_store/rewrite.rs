@@ -99,7 +99,7 @@ impl SledStore {
             )]
             std::thread::sleep(REOPEN_PAUSE);
         };
-        // The copy has what was not flushed too, so checkpoints that are being written continue.
+        // The copy includes unflushed writes, so checkpoints in progress can continue.
         *opened = Some(Opened { number, ..reopened });
         Ok(())
     }

@@ -3,7 +3,7 @@ use super::*;
 const A: GroupId = GroupId(3);
 const B: GroupId = GroupId(7);
 
-/// sled lets go of its files a moment after it was closed.
+/// Retries `call` until sled releases its file lock, which happens shortly after it closes.
 fn once_open<T>(mut call: impl FnMut() -> Result<T, StoreFault>) -> Result<T, StoreFault> {
     let until = std::time::Instant::now() + std::time::Duration::from_secs(20);
     loop {
@@ -124,7 +124,7 @@ fn what_went_with_a_failure_of_another_group_is_not_called_durable() {
     store.put_chunks(B, 1, 0, &[b"b".to_vec()]).expect("stores");
     store.flush(B).expect("nothing has failed yet");
     fail(&store);
-    // A's chunk was flushed with B's; what it stores now goes with the next failure
+    // A's first chunk was flushed with B's. Its next chunk is lost in the failure.
     once_open(|| store.flush(A)).expect("all of it is there");
     store.put_chunks(A, 2, 0, &[b"c".to_vec()]).expect("stores");
     fail(&store);
@@ -140,7 +140,7 @@ fn what_went_with_a_failure_of_another_group_is_not_called_durable() {
     // the next attempt starts over
     store.put_chunks(A, 3, 0, &[b"e".to_vec()]).expect("stores");
     store.flush(A).expect("all of it is there");
-    // a manifest too
+    // A lost manifest is detected too.
     store.put_manifest(A, b"m").expect("stores");
     fail(&store);
     let error = once_open(|| store.flush(A)).expect_err("the manifest may be gone");

@@ -4,7 +4,7 @@ use super::{GroupLog, LIMITED_READ_BYTES};
 use crate::machine::{EntryKind, MachineEntry};
 
 impl GroupLog {
-    /// Gives those of these entries that a machine applies.
+    /// Calls `each` for the entries in `range` that the state machine applies.
     pub(crate) fn each_for_machine(
         &self,
         mut range: std::ops::Range<u64>,
