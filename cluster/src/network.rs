@@ -271,7 +271,7 @@ impl RaftNetwork<TypeConfig> for Peer {
         option: RPCOption,
     ) -> Result<SnapshotResponse<NodeId>, StreamingError<TypeConfig, Fatal<NodeId>>> {
         let network = &self.network;
-        let giving = snapshot::give(
+        let sending = snapshot::send(
             &*network.transport,
             network.group,
             self.target,
@@ -283,7 +283,7 @@ impl RaftNetwork<TypeConfig> for Peer {
         tokio::select! {
             biased;
             closed = cancel => Err(StreamingError::Closed(closed)),
-            given = giving => match given {
+            given = sending => match given {
                 Ok(vote) => Ok(SnapshotResponse { vote }),
                 Err(why) => {
                     tracing::warn!(group = %network.group, node = self.target, %why, "a snapshot was not accepted; retrying");

@@ -3,11 +3,11 @@
 //! The receiver reports how much history it has, so a broken stream loses only history that was not yet durable. Chunks
 //! are always sent from the start. Each side holds only a few parts in memory, and only the machine interprets them.
 
-mod give;
-mod take;
+mod receive;
+mod send;
 
-pub(crate) use give::give;
-pub(crate) use take::take;
+pub(crate) use receive::receive;
+pub(crate) use send::send;
 
 use crate::env::Executor;
 

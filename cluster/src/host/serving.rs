@@ -66,7 +66,7 @@ impl Serve for Shared {
             match groups.get(&id).cloned() {
                 Some(group) => {
                     drop(groups);
-                    snapshot::take(group, from, begin, stream).await;
+                    snapshot::receive(group, from, begin, stream).await;
                 }
                 None => refuse(&stream, format!("{id} is not open on node {node}")).await,
             }

@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 const MAX_ID: usize = 256;
 
 /// Receives a snapshot from node `from`, and reports progress and the outcome to it.
-pub(crate) async fn take(
+pub(crate) async fn receive(
     group: Group,
     from: NodeId,
     begin: proto::SnapshotBegin,
@@ -29,7 +29,7 @@ pub(crate) async fn take(
     let taken = tokio::select! {
         biased;
         () = group.closed() => Err("the group is closed on this node".to_owned()),
-        taken = take_all(&group, from, begin, &mut parts, &answers) => taken,
+        taken = receive_all(&group, from, begin, &mut parts, &answers) => taken,
     };
     let last = match taken {
         Ok(vote) => SnapshotAnswer::Installed(proto::SnapshotInstalled {
@@ -44,7 +44,7 @@ pub(crate) async fn take(
     drop(answers.send(last).await);
 }
 
-async fn take_all(
+async fn receive_all(
     group: &Group,
     from: NodeId,
     begin: proto::SnapshotBegin,

@@ -101,7 +101,7 @@ impl PartStream {
 
 /// Sends `snapshot` to `target`, and returns the target's vote once it has installed the snapshot or is already past it.
 /// `within` is the timeout for each step.
-pub(crate) async fn give(
+pub(crate) async fn send(
     transport: &dyn Transport,
     group: GroupId,
     target: NodeId,
@@ -170,11 +170,11 @@ async fn carry(
         }
     };
     let has = wanted.history_upto.as_ref().map(format::log_id);
-    let given = give_history(stream, handle, has.map(Position::from), manifest, pace).await;
+    let given = send_history(stream, handle, has.map(Position::from), manifest, pace).await;
     if let Err(ended) = given {
         return ended;
     }
-    if let Err(ended) = give_chunks(stream, group, handle, manifest, pace).await {
+    if let Err(ended) = send_chunks(stream, group, handle, manifest, pace).await {
         return ended;
     }
     loop {
@@ -185,7 +185,7 @@ async fn carry(
     }
 }
 
-async fn give_history(
+async fn send_history(
     stream: &mut PartStream,
     handle: &SnapshotHandle,
     has: Option<Position>,
@@ -228,7 +228,7 @@ fn next_piece(mut source: Box<dyn HistoryPieces>) -> Result<Piece, String> {
     Ok((source, piece))
 }
 
-async fn give_chunks(
+async fn send_chunks(
     stream: &mut PartStream,
     group: GroupId,
     handle: &SnapshotHandle,
