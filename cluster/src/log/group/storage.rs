@@ -1,0 +1,248 @@
+//! Implements openraft's log storage traits for [`GroupLog`].
+
+use super::{Cached, GroupLog, LIMITED_READ_BYTES, MARK_BYTES};
+use crate::error::Failure;
+use crate::format;
+use crate::log::writer::Done;
+use crate::log::{MetaKey, Op};
+use crate::types::{Entry, LogId, StorageError, StorageIoError, TypeConfig, Vote};
+use bytes::Bytes;
+use openraft::storage::{LogFlushed, RaftLogStorage};
+use openraft::{AnyError, LogState, OptionalSend, RaftLogReader};
+use std::fmt::Debug;
+use std::ops::{Bound, RangeBounds};
+use std::sync::atomic::Ordering;
+
+fn write_error(failure: &Failure) -> StorageError {
+    StorageIoError::write_logs(AnyError::error(failure)).into()
+}
+
+impl RaftLogReader<TypeConfig> for GroupLog {
+    async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
+        &mut self,
+        range: RB,
+    ) -> Result<Vec<Entry>, StorageError> {
+        let from = match range.start_bound() {
+            Bound::Included(index) => *index,
+            Bound::Excluded(index) => index.saturating_add(1),
+            Bound::Unbounded => 0,
+        };
+        let to = match range.end_bound() {
+            Bound::Included(index) => index.saturating_add(1),
+            Bound::Excluded(index) => *index,
+            Bound::Unbounded => u64::MAX,
+        };
+        self.read(from, to, usize::MAX)
+    }
+
+    async fn limited_get_log_entries(
+        &mut self,
+        start: u64,
+        end: u64,
+    ) -> Result<Vec<Entry>, StorageError> {
+        self.read(start, end, LIMITED_READ_BYTES)
+    }
+}
+
+impl RaftLogStorage<TypeConfig> for GroupLog {
+    type LogReader = GroupLog;
+
+    async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError> {
+        let state = self.inner.state.lock();
+        Ok(LogState {
+            last_purged_log_id: state.purged,
+            last_log_id: state.last,
+        })
+    }
+
+    async fn get_log_reader(&mut self) -> GroupLog {
+        self.clone()
+    }
+
+    async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
+        self.inner.state.lock().saving_vote = Some(*vote);
+        let op = Op::Put {
+            group: self.inner.group,
+            key: MetaKey::Vote,
+            value: format::encode_vote(vote),
+        };
+        let written = self.inner.writer.write_and_wait([op]).await;
+        written.map_err(|failure| StorageIoError::write_vote(AnyError::error(failure)))?;
+        let mut state = self.inner.state.lock();
+        (state.vote, state.saving_vote) = (Some(*vote), None);
+        Ok(())
+    }
+
+    async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
+        Ok(self.inner.state.lock().vote)
+    }
+
+    async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
+        self.inner.state.lock().committed = committed;
+        if let Some(id) = committed {
+            // The mark is buffered. Losing it loses no entries, and only delays their replay until the next barrier.
+            self.inner
+                .writer
+                .note_committed(self.inner.group, format::encode_log_id(&id));
+        }
+        Ok(())
+    }
+
+    async fn read_committed(&mut self) -> Result<Option<LogId>, StorageError> {
+        Ok(self.inner.state.lock().committed)
+    }
+
+    async fn append<I>(
+        &mut self,
+        entries: I,
+        callback: LogFlushed<TypeConfig>,
+    ) -> Result<(), StorageError>
+    where
+        I: IntoIterator<Item = Entry> + OptionalSend,
+        I::IntoIter: OptionalSend,
+    {
+        let inner = &*self.inner;
+        let mut encoded: Vec<Bytes> = Vec::new();
+        let mut ops = Vec::new();
+        let (first, next) = {
+            let mut state = inner.state.lock();
+            let mut first = None;
+            for entry in entries {
+                first.get_or_insert(entry.log_id.index);
+                if state.last.is_none() {
+                    state.start = entry.log_id.index;
+                }
+                let bytes = format::encode_entry(&entry);
+                state.last = Some(entry.log_id);
+                state.recent_bytes += bytes.len();
+                state.written_bytes += bytes.len() as u64;
+                let written = state.written_bytes;
+                if state
+                    .marks
+                    .back()
+                    .is_none_or(|(_, at)| written - at >= MARK_BYTES)
+                {
+                    state.marks.push_back((entry.log_id.index, written));
+                }
+                state.recent.push_back(Cached {
+                    entry,
+                    bytes: bytes.len(),
+                });
+                encoded.push(bytes);
+            }
+            let durable = inner.durable.load(Ordering::Acquire);
+            state.trim_recent(inner.cache_bytes, durable);
+            if first.is_some() && std::mem::take(&mut state.end_mark) {
+                ops.push(Op::Delete {
+                    group: inner.group,
+                    key: MetaKey::End,
+                });
+            }
+            (first, state.next())
+        };
+        let done = match first {
+            Some(first) => {
+                ops.push(Op::Append {
+                    group: inner.group,
+                    first,
+                    entries: encoded,
+                });
+                Done::Flushed {
+                    callback,
+                    durable: inner.durable.clone(),
+                    next,
+                }
+            }
+            None => Done::Flushed {
+                callback,
+                durable: inner.durable.clone(),
+                next,
+            },
+        };
+        inner.writer.write(ops, done);
+        Ok(())
+    }
+
+    async fn truncate(&mut self, since: LogId) -> Result<(), StorageError> {
+        let inner = &*self.inner;
+        let previous = match since.index.checked_sub(1) {
+            None => None,
+            Some(index) => self
+                .read(index, index + 1, usize::MAX)?
+                .first()
+                .map(|e| e.log_id),
+        };
+        {
+            let mut state = inner.state.lock();
+            while state
+                .recent
+                .back()
+                .is_some_and(|c| c.entry.log_id.index >= since.index)
+            {
+                if let Some(cut) = state.recent.pop_back() {
+                    state.recent_bytes -= cut.bytes;
+                }
+            }
+            while state
+                .marks
+                .back()
+                .is_some_and(|(index, _)| *index >= since.index)
+            {
+                state.marks.pop_back();
+            }
+            state.last = previous.or(state.purged);
+            state.end_mark = true;
+        }
+        let value = format::encode_log_id(&since);
+        let op = Op::Put {
+            group: inner.group,
+            key: MetaKey::End,
+            value,
+        };
+        let written = inner.writer.write_and_wait([op]).await;
+        // Lower this only after the write. An append that was in flight could otherwise raise it again, although the
+        // replacement entries are not stored yet.
+        inner.durable.fetch_min(since.index, Ordering::AcqRel);
+        written.map_err(|failure| write_error(&failure))
+    }
+
+    async fn purge(&mut self, upto: LogId) -> Result<(), StorageError> {
+        self.wait_for_replica(upto).await?;
+        let inner = &*self.inner;
+        {
+            let mut state = inner.state.lock();
+            if state.purged >= Some(upto) && state.last >= Some(upto) {
+                return Ok(());
+            }
+            state.purged = state.purged.max(Some(upto));
+            state.trim_recent(0, upto.index + 1);
+            // Keep one mark at or before the purge point, as the baseline for byte counts.
+            while state
+                .marks
+                .get(1)
+                .is_some_and(|(index, _)| *index <= upto.index)
+            {
+                state.marks.pop_front();
+            }
+            if state.last < Some(upto) {
+                state.last = Some(upto);
+                state.recent.clear();
+                state.recent_bytes = 0;
+            }
+        }
+        let ops = [
+            Op::Put {
+                group: inner.group,
+                key: MetaKey::Purged,
+                value: format::encode_log_id(&upto),
+            },
+            Op::Compact {
+                group: inner.group,
+                before: upto.index + 1,
+            },
+        ];
+        // No need to wait: entries that reappear after a crash precede the checkpoint and are ignored.
+        inner.writer.write(ops, Done::Nobody);
+        Ok(())
+    }
+}
