@@ -8,7 +8,7 @@ mod received;
 pub(crate) mod sled_store;
 
 pub(crate) use pins::{Pin, Pins};
-pub(crate) use received::Received;
+pub(crate) use received::IncomingCheckpoint;
 
 use crate::error::CheckpointError;
 use crate::format::{self, Cover, Generation, Manifest};

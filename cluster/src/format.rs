@@ -206,21 +206,21 @@ pub(crate) fn decode_log_id(bytes: &[u8]) -> Result<LogId, FormatError> {
 
 /// The last vote and log position of a deleted replica, kept in case the node rejoins the group.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Left {
+pub(crate) struct Tombstone {
     pub(crate) vote: Option<Vote>,
     pub(crate) last: Option<LogId>,
 }
 
-pub(crate) fn encode_left(left: &Left) -> Vec<u8> {
+pub(crate) fn encode_left(left: &Tombstone) -> Vec<u8> {
     encode(&LeftRecord {
         vote: left.vote.as_ref().map(vote_record),
         last: left.last.as_ref().map(position),
     })
 }
 
-pub(crate) fn decode_left(bytes: &[u8]) -> Result<Left, FormatError> {
+pub(crate) fn decode_left(bytes: &[u8]) -> Result<Tombstone, FormatError> {
     let record: LeftRecord = decode("the record of a deleted replica", bytes)?;
-    Ok(Left {
+    Ok(Tombstone {
         vote: record.vote.as_ref().map(vote),
         last: record.last.as_ref().map(log_id),
     })
@@ -389,14 +389,14 @@ mod tests {
         .into();
         assert_eq!(encode_log_id(&id), b"\x01\x08\x05\x10\x01\x18\x09");
         assert_eq!(decode_log_id(b"\x01\x08\x05\x10\x01\x18\x09"), Ok(id));
-        let left = Left {
+        let left = Tombstone {
             vote: Some(vote),
             last: Some(id),
         };
         let bytes = b"\x01\x0a\x06\x08\x05\x10\x01\x18\x01\x12\x06\x08\x05\x10\x01\x18\x09";
         assert_eq!(encode_left(&left), bytes);
         assert_eq!(decode_left(bytes), Ok(left));
-        assert_eq!(decode_left(b"\x01"), Ok(Left::default()));
+        assert_eq!(decode_left(b"\x01"), Ok(Tombstone::default()));
     }
 
     #[test]

@@ -91,7 +91,7 @@ impl Drop for Proposing<'_> {
     }
 }
 
-pub(crate) enum Request {
+pub(crate) enum CheckpointRequest {
     /// Make a checkpoint if one is due.
     Due(GroupId),
     /// Make a checkpoint now, and report the result.
@@ -119,7 +119,7 @@ pub(crate) struct GroupInner {
     log: GroupLog,
     role: watch::Sender<Role>,
     reads: Mutex<Reads>,
-    requests: mpsc::UnboundedSender<Request>,
+    requests: mpsc::UnboundedSender<CheckpointRequest>,
     /// Why the host has stopped, once it has.
     failed: watch::Receiver<Option<Failure>>,
     /// A request for a checkpoint is queued.
@@ -172,7 +172,7 @@ impl Group {
         raft: Raft,
         replica: Arc<Replica>,
         log: GroupLog,
-        requests: mpsc::UnboundedSender<Request>,
+        requests: mpsc::UnboundedSender<CheckpointRequest>,
         asked: Arc<AtomicBool>,
         failed: watch::Receiver<Option<Failure>>,
         settings: GroupSettings,
@@ -342,8 +342,11 @@ impl Group {
     /// Requests a checkpoint of all applied entries. The receiver yields the position that it covers.
     pub fn checkpoint_now(&self) -> oneshot::Receiver<Result<Option<Position>, CheckpointError>> {
         let (tx, rx) = oneshot::channel();
-        if let Err(refused) = self.inner.requests.send(Request::Now(self.inner.id, tx))
-            && let Request::Now(_, tx) = refused.0
+        if let Err(refused) = self
+            .inner
+            .requests
+            .send(CheckpointRequest::Now(self.inner.id, tx))
+            && let CheckpointRequest::Now(_, tx) = refused.0
         {
             // The caller may have stopped waiting.
             drop(tx.send(Err(CheckpointError::Closed)));

@@ -16,7 +16,7 @@ use crate::checkpoint::sled_store::{SetAside, SledStore};
 use crate::env::{Env, Executor};
 use crate::error::{Failure, OpenError, todo};
 use crate::fitness::{Assessment, Fitness};
-use crate::group::{Group, Request};
+use crate::group::{CheckpointRequest, Group};
 use crate::id::{GroupId, NodeId};
 use crate::log::engine::{EngineLog, LogFiles};
 use crate::log::scan::TornTail;
@@ -172,7 +172,7 @@ pub fn open_checkpoints(
     Ok((Arc::new(store), aside))
 }
 
-struct Shared {
+struct HostShared {
     cfg: HostConfig,
     env: Env,
     writer: LogWriter,
@@ -181,7 +181,7 @@ struct Shared {
     groups: Mutex<BTreeMap<GroupId, Group>>,
     /// Groups that are being opened, closed or deleted. Only one of these operations runs on a group at a time.
     opening: Mutex<BTreeSet<GroupId>>,
-    requests: mpsc::UnboundedSender<Request>,
+    requests: mpsc::UnboundedSender<CheckpointRequest>,
     purge: Arc<PurgeSignal>,
     /// Serialises purging log files with deleting a group. Rewriting a group's entries during its deletion could mix them
     /// with those of a later replica.
@@ -192,22 +192,22 @@ struct Shared {
 }
 
 /// The exclusive right to open, close or delete a group.
-struct Opening {
-    shared: Arc<Shared>,
+struct GroupLock {
+    shared: Arc<HostShared>,
     id: GroupId,
 }
 
-impl Opening {
+impl GroupLock {
     /// `None` while another caller has it.
-    fn of(shared: &Arc<Shared>, id: GroupId) -> Option<Opening> {
-        shared.opening.lock().insert(id).then(|| Opening {
+    fn of(shared: &Arc<HostShared>, id: GroupId) -> Option<GroupLock> {
+        shared.opening.lock().insert(id).then(|| GroupLock {
             shared: shared.clone(),
             id,
         })
     }
 }
 
-impl Drop for Opening {
+impl Drop for GroupLock {
     fn drop(&mut self) {
         self.shared.opening.lock().remove(&self.id);
     }
@@ -216,7 +216,7 @@ impl Drop for Opening {
 /// The resources shared by a node's groups. Dropping it without [`Host::close`] acts like a crash: nothing more is written.
 /// Its groups fail at their next write, and keep the files open until the runtime stops.
 pub struct Host {
-    shared: Arc<Shared>,
+    shared: Arc<HostShared>,
     report: OpenReport,
     /// The thread that deletes old log files. `None` in simulations and after it has stopped.
     purging: Mutex<Option<JoinHandle<()>>>,
@@ -306,7 +306,7 @@ impl Host {
         .map_err(|e| OpenError::io("starting the log writer", env.log.place(), e))?;
         let (requests, requested) = mpsc::unbounded_channel();
         let purge = Arc::new(PurgeSignal::default());
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(HostShared {
             assessment: Arc::new(Mutex::new(Assessment::new(cfg.node))),
             fitness: watch::Sender::default(),
             cfg,
@@ -321,7 +321,7 @@ impl Host {
             freeing: tokio::sync::Mutex::default(),
             transport,
         });
-        let serving: Weak<dyn Serve> = Arc::<Shared>::downgrade(&shared);
+        let serving: Weak<dyn Serve> = Arc::<HostShared>::downgrade(&shared);
         shared.transport.serve(serving);
         tokio::spawn(upkeep::make_checkpoints(Arc::downgrade(&shared), requested));
         tokio::spawn(upkeep::look_after(Arc::downgrade(&shared)));
@@ -392,7 +392,7 @@ impl Host {
     }
 }
 
-impl Shared {
+impl HostShared {
     fn damaged(&self, group: GroupId, why: &str) -> OpenError {
         OpenError::Damaged {
             what: format!("the log of {group} cannot be replayed: {why}"),
@@ -417,7 +417,7 @@ impl Shared {
     fn ask(&self, group: &Group) {
         if !group.asked().swap(true, Ordering::AcqRel) {
             // Fails only when the host is gone.
-            drop(self.requests.send(Request::Due(group.id())));
+            drop(self.requests.send(CheckpointRequest::Due(group.id())));
         }
     }
 
@@ -456,7 +456,7 @@ impl Shared {
     fn ask_now(&self, group: &Group) {
         let (tx, _) = tokio::sync::oneshot::channel();
         if !group.asked().swap(true, Ordering::AcqRel) {
-            drop(self.requests.send(Request::Now(group.id(), tx)));
+            drop(self.requests.send(CheckpointRequest::Now(group.id(), tx)));
         }
     }
 }

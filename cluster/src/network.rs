@@ -36,7 +36,7 @@ const APPEND_BYTES: usize = 1 << 20;
 pub(crate) struct Network {
     pub group: GroupId,
     pub transport: Arc<dyn Transport>,
-    pub pace: snapshot::Pace,
+    pub pace: snapshot::SendOptions,
     pub contact: SharedContact,
 }
 
@@ -80,14 +80,14 @@ fn unreachable(why: &(impl std::error::Error + 'static)) -> AskError {
 /// A refusal or an invalid response from a peer.
 #[derive(Debug, thiserror::Error)]
 #[error("node {node}: {why}")]
-struct Odd {
+struct BadResponse {
     node: NodeId,
     why: String,
 }
 
 impl Peer {
     fn odd(&self, why: impl Into<String>) -> AskError {
-        unreachable(&Odd {
+        unreachable(&BadResponse {
             node: self.target,
             why: why.into(),
         })
@@ -287,7 +287,7 @@ impl RaftNetwork<TypeConfig> for Peer {
                 Ok(vote) => Ok(SnapshotResponse { vote }),
                 Err(why) => {
                     tracing::warn!(group = %network.group, node = self.target, %why, "a snapshot was not accepted; retrying");
-                    let error = Odd { node: self.target, why };
+                    let error = BadResponse { node: self.target, why };
                     Err(StreamingError::Unreachable(Unreachable::new(&error)))
                 }
             },

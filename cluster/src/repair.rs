@@ -5,7 +5,7 @@
 use crate::error::{OpenError, todo};
 use crate::id::GroupId;
 use crate::log::engine::check_lock;
-use crate::log::scan::{self, FileScan, Rest, Row};
+use crate::log::scan::{self, FileQueue, FileScan, FileTail};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -108,14 +108,14 @@ pub fn inspect(dir: &Path) -> Result<Report, OpenError> {
 /// The first damage and the index of its file.
 fn first_damage(files: &[FileScan]) -> Option<(usize, Damage)> {
     // Check rewrite files first, because their entries have no other copy.
-    for row in [Row::Rewrite, Row::Append] {
+    for row in [FileQueue::Rewrite, FileQueue::Append] {
         let of_row: Vec<(usize, &FileScan)> = files
             .iter()
             .enumerate()
             .filter(|(_, f)| f.row == row)
             .collect();
         for (place, (index, file)) in of_row.iter().enumerate() {
-            let can_be_cut = row == Row::Append;
+            let can_be_cut = row == FileQueue::Append;
             let damage = |what: String, can_be_cut: bool| Damage {
                 file: file.path.clone(),
                 offset: file.good_bytes,
@@ -137,13 +137,13 @@ fn first_damage(files: &[FileScan]) -> Option<(usize, Damage)> {
             }
             let last = place + 1 == of_row.len();
             let what = match &file.rest {
-                Rest::Nothing => continue,
-                Rest::Reserved | Rest::Torn { .. } if last => continue,
-                Rest::Reserved => "zeros where records should be".to_owned(),
-                Rest::Torn { bytes } => {
+                FileTail::Nothing => continue,
+                FileTail::Reserved | FileTail::Torn { .. } if last => continue,
+                FileTail::Reserved => "zeros where records should be".to_owned(),
+                FileTail::Torn { bytes } => {
                     format!("{bytes} bytes of invalid data in a completed file")
                 }
-                Rest::Damaged { next_good, .. } => {
+                FileTail::Damaged { next_good, .. } => {
                     format!("invalid data, followed by valid records from offset {next_good}")
                 }
             };
@@ -160,12 +160,13 @@ fn losses(files: &[FileScan], at: usize) -> Vec<Loss> {
         && files[at - 1].row == files[at].row
         && files[at - 1].number + 1 != files[at].number;
     for (index, file) in files.iter().enumerate() {
-        let stays = file.row == Row::Rewrite || index < at || (index == at && !missing_before);
+        let stays =
+            file.row == FileQueue::Rewrite || index < at || (index == at && !missing_before);
         let into = if stays { &mut kept } else { &mut lost };
         into.extend(file.last.iter().map(|(group, last)| (*group, *last)));
-        if file.row == Row::Append
+        if file.row == FileQueue::Append
             && index >= at
-            && let Rest::Damaged { last, .. } = &file.rest
+            && let FileTail::Damaged { last, .. } = &file.rest
         {
             lost.extend(last.iter().map(|(group, last)| (*group, *last)));
         }
@@ -209,7 +210,7 @@ pub fn apply(dir: &Path) -> Result<Repaired, OpenError> {
     let append: Vec<&FileScan> = report
         .files
         .iter()
-        .filter(|f| f.row == Row::Append)
+        .filter(|f| f.row == FileQueue::Append)
         .collect();
     let first = append
         .iter()

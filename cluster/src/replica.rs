@@ -5,7 +5,7 @@ mod driver;
 
 pub use driver::StateMachine;
 
-use crate::checkpoint::{self, CheckpointStore, Pins, Received, StoreFault};
+use crate::checkpoint::{self, CheckpointStore, IncomingCheckpoint, Pins, StoreFault};
 use crate::env::Executor;
 use crate::error::{CheckpointError, OpenError, panic_text, todo};
 use crate::format::{self, Covering, Manifest};
@@ -34,7 +34,7 @@ const HANGS_AFTER: Duration = Duration::from_secs(600);
 
 /// The sizes that trigger a checkpoint. At twice these sizes, the replica stops applying entries.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Bounds {
+pub(crate) struct CheckpointLimits {
     pub log_bytes: u64,
     pub waiting_bytes: u64,
 }
@@ -59,7 +59,7 @@ pub struct Opened {
     pub damage: Option<String>,
 }
 
-struct State {
+struct ReplicaState {
     applied: Option<LogId>,
     membership: StoredMembership,
     /// The last completed checkpoint.
@@ -81,8 +81,8 @@ pub(crate) struct Replica {
     machine: Arc<dyn Machine>,
     store: Arc<dyn CheckpointStore>,
     executor: Executor,
-    bounds: Bounds,
-    state: Mutex<State>,
+    bounds: CheckpointLimits,
+    state: Mutex<ReplicaState>,
     applied: watch::Sender<Option<Position>>,
     /// Counts finished checkpoint attempts, including failures.
     attempts: watch::Sender<u64>,
@@ -122,7 +122,7 @@ impl Replica {
         machine: Arc<dyn Machine>,
         store: Arc<dyn CheckpointStore>,
         executor: Executor,
-        bounds: Bounds,
+        bounds: CheckpointLimits,
         ask: Box<dyn Fn() + Send + Sync>,
         give_up: Box<dyn Fn(&str) + Send + Sync>,
     ) -> Self {
@@ -132,7 +132,7 @@ impl Replica {
             store,
             executor,
             bounds,
-            state: Mutex::new(State {
+            state: Mutex::new(ReplicaState {
                 applied: None,
                 membership: StoredMembership::default(),
                 manifest: None,
@@ -325,7 +325,9 @@ impl Replica {
     }
 
     /// Starts receiving a checkpoint from another node.
-    pub(crate) async fn begin_received(self: Arc<Self>) -> Result<Received, CheckpointError> {
+    pub(crate) async fn begin_received(
+        self: Arc<Self>,
+    ) -> Result<IncomingCheckpoint, CheckpointError> {
         let replica = self.clone();
         let beginning = self.on_store("starting to receive a snapshot", move || {
             replica.begin_received_now()
@@ -333,7 +335,7 @@ impl Replica {
         beginning.await
     }
 
-    fn begin_received_now(&self) -> Result<Received, CheckpointError> {
+    fn begin_received_now(&self) -> Result<IncomingCheckpoint, CheckpointError> {
         // Delete the chunks of interrupted snapshots, since a joining replica writes no checkpoint that would. Skip this
         // during a checkpoint, whose chunks are not in a manifest yet.
         if let Ok(_one) = self.one_checkpoint.try_lock()
@@ -342,7 +344,7 @@ impl Replica {
             let named = named.unwrap_or_default();
             checkpoint::delete_old(&*self.store, &self.pins, self.group, &named)?;
         }
-        Received::begin(self.store.clone(), &self.pins, self.group)
+        IncomingCheckpoint::begin(self.store.clone(), &self.pins, self.group)
     }
 
     fn broken(&self, why: String) -> OpenError {
@@ -440,7 +442,7 @@ impl Replica {
     }
 
     #[allow(clippy::result_large_err)] // openraft's own error
-    fn apply_entry(&self, state: &mut State, entry: Entry) -> Result<Reply, StorageError> {
+    fn apply_entry(&self, state: &mut ReplicaState, entry: Entry) -> Result<Reply, StorageError> {
         let reply = match entry.payload {
             EntryPayload::Blank => Reply::default(),
             EntryPayload::Membership(membership) => {

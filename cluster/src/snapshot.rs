@@ -16,7 +16,7 @@ const PART_BYTES: usize = 256 << 10;
 
 /// Settings for sending snapshots.
 #[derive(Debug, Clone)]
-pub(crate) struct Pace {
+pub(crate) struct SendOptions {
     /// The rate limit for each snapshot.
     pub bytes_per_second: u64,
     /// Runs the blocking reads.

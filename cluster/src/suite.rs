@@ -9,7 +9,7 @@ use crate::log::engine::EngineLog;
 use crate::log::group::GroupLog;
 use crate::log::writer::{LogWriter, WriterGuard};
 use crate::machine::{Cut, EntryKind, Machine, Rebuilt};
-use crate::replica::{Bounds, Replica, StateMachine};
+use crate::replica::{CheckpointLimits, Replica, StateMachine};
 use crate::types::{StorageError, TypeConfig};
 use bytes::Bytes;
 use openraft::storage::RaftLogStorage;
@@ -88,7 +88,7 @@ fn parts(dir: &TempDir, cache_bytes: usize) -> (WriterGuard, LogWriter, GroupLog
     )
     .expect("a writer");
     let group = GroupLog::open(GroupId(1), writer.clone(), cache_bytes).expect("a group's log");
-    let bounds = Bounds {
+    let bounds = CheckpointLimits {
         log_bytes: 1 << 20,
         waiting_bytes: 1 << 20,
     };

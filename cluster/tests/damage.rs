@@ -4,8 +4,8 @@ use crate::common::*;
 use parking_lot::Mutex;
 use sojourn_cluster::sim::{Dice, SimCheckpoints, SimLog};
 use sojourn_cluster::{
-    CheckpointStore, Env, Executor, GroupId, Host, HostConfig, LogFiles, LogStore, OpenError, Row,
-    Source, repair,
+    CheckpointStore, Env, Executor, FileQueue, GroupId, Host, HostConfig, LogFiles, LogStore,
+    OpenError, Source, repair,
 };
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -41,7 +41,7 @@ fn files(dir: &Path) -> Vec<(PathBuf, u64)> {
     report
         .files
         .into_iter()
-        .filter(|f| f.row == Row::Append)
+        .filter(|f| f.row == FileQueue::Append)
         .map(|f| (f.path, f.good_bytes))
         .collect()
 }

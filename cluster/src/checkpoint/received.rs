@@ -10,21 +10,21 @@ use bytes::Bytes;
 use std::sync::Arc;
 
 /// A partly received checkpoint.
-pub(crate) struct Received {
+pub(crate) struct IncomingCheckpoint {
     store: Arc<dyn CheckpointStore>,
     group: GroupId,
     generation: Generation,
     pin: Pin,
 }
 
-impl Received {
+impl IncomingCheckpoint {
     pub(crate) fn begin(
         store: Arc<dyn CheckpointStore>,
         pins: &Pins,
         group: GroupId,
     ) -> Result<Self, CheckpointError> {
         let (number, pin) = pins.reserve(&*store, group)?;
-        Ok(Received {
+        Ok(IncomingCheckpoint {
             store,
             group,
             generation: Generation {

@@ -35,7 +35,7 @@ const READ_VALUES: usize = 64;
 /// It also keeps 256 pages in memory however small its cache is, one for each shard of its LRU list.
 const PIECE_BYTES: usize = 1_000;
 
-struct Opened {
+struct OpenSled {
     /// Distinguishes this sled instance from earlier ones.
     number: u64,
     db: sled::Db,
@@ -45,7 +45,7 @@ struct Opened {
 
 pub(crate) struct SledStore {
     /// `None` after a failure: sled then refuses everything until it is opened again.
-    opened: RwLock<Option<Opened>>,
+    opened: RwLock<Option<OpenSled>>,
     /// For each group with unflushed writes, the sled instance that received the first of them. The writes are lost if that
     /// instance has since failed.
     unflushed: Mutex<HashMap<GroupId, u64>>,
@@ -198,7 +198,7 @@ impl SledStore {
     fn with<T>(
         &self,
         doing: &str,
-        call: impl FnOnce(&Opened) -> sled::Result<T>,
+        call: impl FnOnce(&OpenSled) -> sled::Result<T>,
     ) -> Result<T, StoreFault> {
         if self.opened.read().is_none() {
             let mut opened = self.opened.write();
@@ -228,7 +228,7 @@ impl SledStore {
 /// The source of unique numbers for sled instances.
 static OPENINGS: AtomicU64 = AtomicU64::new(0);
 
-fn open_sled(dir: &Path, cache_bytes: u64) -> Result<Opened, StoreFault> {
+fn open_sled(dir: &Path, cache_bytes: u64) -> Result<OpenSled, StoreFault> {
     guarded("opening the checkpoints", || {
         let db = sled::Config::new()
             .path(dir)
@@ -237,7 +237,7 @@ fn open_sled(dir: &Path, cache_bytes: u64) -> Result<Opened, StoreFault> {
             .open()?;
         let chunks = db.open_tree("chunks")?;
         let manifests = db.open_tree("manifests")?;
-        Ok(Opened {
+        Ok(OpenSled {
             number: OPENINGS.fetch_add(1, Ordering::Relaxed),
             db,
             chunks,

@@ -52,7 +52,7 @@ impl Contact {
 }
 
 /// One replica's response to a roll call.
-pub(super) enum Reply {
+pub(super) enum RollCallReply {
     Present(Presence),
     /// Its connection has closed, or its replica cannot take part.
     Absent,
@@ -84,25 +84,28 @@ impl GroupInner {
         })
     }
 
-    pub(super) async fn call(&self, node: NodeId) -> Reply {
+    pub(super) async fn call(&self, node: NodeId) -> RollCallReply {
         let deadline = Instant::now() + ANSWER_WITHIN;
         let body = FrameBody::RollCall(RollCall {});
         match self.transport.ask(node, self.id, body, ANSWER_WITHIN).await {
             Ok(FrameBody::Presence(frame)) => {
-                wire::presence_from(&frame).map_or(Reply::Absent, Reply::Present)
+                wire::presence_from(&frame).map_or(RollCallReply::Absent, RollCallReply::Present)
             }
-            Ok(_) => Reply::Unsupported,
-            Err(TransportError::Unreachable { .. }) => Reply::Absent,
+            Ok(_) => RollCallReply::Unsupported,
+            Err(TransportError::Unreachable { .. }) => RollCallReply::Absent,
             Err(_) => {
                 // A full queue fails at once, but is no more evidence than a timeout.
                 tokio::time::sleep_until(deadline).await;
-                Reply::Late
+                RollCallReply::Late
             }
         }
     }
 
     /// Calls the other voters, and returns whether those that agree form a majority with this node.
-    pub(super) async fn roll_call(&self, mut agrees: impl FnMut(NodeId, Reply) -> bool) -> bool {
+    pub(super) async fn roll_call(
+        &self,
+        mut agrees: impl FnMut(NodeId, RollCallReply) -> bool,
+    ) -> bool {
         let members = self.raft.metrics().borrow().membership_config.clone();
         let mut calls = FuturesUnordered::new();
         for voter in members.voter_ids() {
@@ -154,8 +157,8 @@ impl GroupInner {
         let (leader, sent) = (self.log.latest_vote().leader_id, Instant::now());
         let mut is_any_late = false;
         let follows = |voter, reply| {
-            is_any_late |= matches!(reply, Reply::Late);
-            let follows = matches!(reply, Reply::Present(other) if other.vote.leader_id == leader && !other.wants_election);
+            is_any_late |= matches!(reply, RollCallReply::Late);
+            let follows = matches!(reply, RollCallReply::Present(other) if other.vote.leader_id == leader && !other.wants_election);
             if follows {
                 self.contact.lock().confirm(voter, sent);
             }

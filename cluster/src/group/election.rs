@@ -6,7 +6,7 @@
 //! Time is counted in ticks and unanswered calls, so a node that was frozen does not mistake its own absence for the leader's.
 
 use super::GroupInner;
-use super::contact::Reply;
+use super::contact::RollCallReply;
 use crate::runtime::together;
 use crate::types::Vote;
 use std::sync::atomic::Ordering;
@@ -49,14 +49,14 @@ impl Silence {
     }
 
     /// Weighs a reply of the node that this replica voted for.
-    fn weigh(&mut self, reply: &Reply) {
+    fn weigh(&mut self, reply: &RollCallReply) {
         self.doubt = match reply {
             // An append arrived during the call.
             _ if self.ticks < CALL_AFTER => 0,
-            Reply::Present(leader) if leader.leads && leader.vote >= self.vote => 0,
-            Reply::Present(_) | Reply::Absent => GONE_AFTER,
-            Reply::Late => self.doubt.saturating_add(GONE_AFTER / 2),
-            Reply::Unsupported => self.doubt.saturating_add(1),
+            RollCallReply::Present(leader) if leader.leads && leader.vote >= self.vote => 0,
+            RollCallReply::Present(_) | RollCallReply::Absent => GONE_AFTER,
+            RollCallReply::Late => self.doubt.saturating_add(GONE_AFTER / 2),
+            RollCallReply::Unsupported => self.doubt.saturating_add(1),
         };
     }
 }
@@ -107,7 +107,7 @@ impl GroupInner {
         }
         let leader = silence.vote.leader_id;
         let reply = match leader.term == 0 || leader.node_id == self.settings.node {
-            true => Reply::Absent,
+            true => RollCallReply::Absent,
             false => self.call(leader.node_id).await,
         };
         self.contact.lock().silence.weigh(&reply);
@@ -122,10 +122,12 @@ impl GroupInner {
                 self.contact.lock().silence.weigh(&reply);
             }
             match reply {
-                Reply::Present(other) => other.wants_election && other.last <= self.log.last(),
+                RollCallReply::Present(other) => {
+                    other.wants_election && other.last <= self.log.last()
+                }
                 // Only a real election can tell.
-                Reply::Unsupported => silence.ticks >= OLDER_LEASE,
-                Reply::Absent | Reply::Late => false,
+                RollCallReply::Unsupported => silence.ticks >= OLDER_LEASE,
+                RollCallReply::Absent | RollCallReply::Late => false,
             }
         };
         self.roll_call(would_vote).await && self.is_leader_gone()

@@ -1,6 +1,6 @@
 //! Leaves a group to the other voters while this node cannot serve it and one of them can.
 
-use super::contact::Reply;
+use super::contact::RollCallReply;
 use super::{Group, Role};
 use crate::id::NodeId;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -61,7 +61,12 @@ impl Group {
 
     /// Whether this node can call a majority of the voters right now. If not, its candidacy would only unseat the leader.
     pub(super) async fn can_call_majority(&self) -> bool {
-        let responds = |_, reply| matches!(reply, Reply::Present(_) | Reply::Unsupported);
+        let responds = |_, reply| {
+            matches!(
+                reply,
+                RollCallReply::Present(_) | RollCallReply::Unsupported
+            )
+        };
         let reached = tokio::time::timeout(ROLL_CALL_WITHIN, self.inner.roll_call(responds));
         reached.await.unwrap_or(false)
     }

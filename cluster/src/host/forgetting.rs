@@ -2,10 +2,10 @@
 //!
 //! The caller must establish that the node is no longer a member.
 
-use super::{Host, Opening, Shared};
+use super::{GroupLock, Host, HostShared};
 use crate::checkpoint;
 use crate::error::{Failure, ForgetError};
-use crate::format::{self, Left};
+use crate::format::{self, Tombstone};
 use crate::id::GroupId;
 use crate::log::group::GroupLog;
 use crate::log::{MetaKey, Op};
@@ -71,16 +71,16 @@ impl Host {
     }
 }
 
-impl Shared {
-    fn take_up(self: &Arc<Self>, id: GroupId) -> Result<Opening, ForgetError> {
-        Opening::of(self, id).ok_or_else(|| ForgetError::Busy {
+impl HostShared {
+    fn take_up(self: &Arc<Self>, id: GroupId) -> Result<GroupLock, ForgetError> {
+        GroupLock::of(self, id).ok_or_else(|| ForgetError::Busy {
             group: id,
             why: "it is being opened or closed".to_owned(),
         })
     }
 }
 
-impl Opening {
+impl GroupLock {
     /// Closes the group if it is open. It stays registered until it is released, so that it cannot be opened twice.
     async fn close(&self) -> Result<(), ForgetError> {
         let Some(group) = self.shared.group(self.id) else {
@@ -140,7 +140,7 @@ impl Opening {
         let log = log.await.map_err(why)?.map_err(|e| why(e.to_string()))?;
         let left = log.leave();
         let mut ops = vec![Op::Clean { group }];
-        if left != Left::default() {
+        if left != Tombstone::default() {
             let value = format::encode_left(&left);
             ops.push(Op::Put {
                 group,

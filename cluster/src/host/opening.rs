@@ -1,15 +1,15 @@
 //! Opens a group: restores its state, replays its log and starts openraft.
 
-use super::{Host, Opening};
+use super::{GroupLock, Host};
 use crate::error::OpenError;
-use crate::group::{Group, GroupSettings, Request, SharedContact, election};
+use crate::group::{CheckpointRequest, Group, GroupSettings, SharedContact, election};
 use crate::id::{GroupId, NodeId};
 use crate::log::MetaKey;
 use crate::log::group::GroupLog;
 use crate::machine::Machine;
 use crate::network::Network;
-use crate::replica::{Bounds, Replica, StateMachine};
-use crate::snapshot::Pace;
+use crate::replica::{CheckpointLimits, Replica, StateMachine};
+use crate::snapshot::SendOptions;
 use crate::types::Raft;
 use openraft::SnapshotPolicy;
 use openraft::error::{InitializeError, RaftError};
@@ -77,7 +77,7 @@ impl Host {
                 return Err(OpenError::Failed(failure));
             }
             // The guard is released even if this future is cancelled.
-            let Some(_opening) = Opening::of(&self.shared, id) else {
+            let Some(_opening) = GroupLock::of(&self.shared, id) else {
                 return Err(OpenError::AlreadyOpen { group: id });
             };
             if self.shared.groups.lock().contains_key(&id) {
@@ -109,7 +109,7 @@ impl Host {
             Box::new(move || {
                 if !asked.swap(true, Ordering::AcqRel) {
                     // Fails only when the host is gone, and then nobody makes checkpoints.
-                    drop(requests.send(Request::Due(id)));
+                    drop(requests.send(CheckpointRequest::Due(id)));
                 }
             })
         };
@@ -117,7 +117,7 @@ impl Host {
             let writer = shared.writer.clone();
             Box::new(move |what: &str| writer.give_up(what))
         };
-        let bounds = Bounds {
+        let bounds = CheckpointLimits {
             log_bytes: cfg.checkpoint_log_bytes,
             waiting_bytes: cfg.checkpoint_waiting_bytes,
         };
@@ -153,7 +153,7 @@ impl Host {
             contact: contact.clone(),
             group: id,
             transport: shared.transport.clone(),
-            pace: Pace {
+            pace: SendOptions {
                 bytes_per_second: cfg.snapshot_bytes_per_second,
                 executor: executor.clone(),
             },

@@ -1,6 +1,6 @@
 //! Probes the other nodes, and applies this node's [`Fitness`] to its groups.
 
-use super::{Host, Shared};
+use super::{Host, HostShared};
 use crate::fitness::disk::DiskWatch;
 use crate::fitness::pace::Sampler;
 use crate::fitness::{Fitness, ROUND};
@@ -35,7 +35,7 @@ impl Host {
 }
 
 /// Runs rounds until the host is dropped.
-pub(super) async fn run(shared: Weak<Shared>) {
+pub(super) async fn run(shared: Weak<HostShared>) {
     let mut sampler = Sampler::default();
     loop {
         let due = tokio::time::Instant::now() + ROUND;
@@ -48,7 +48,7 @@ pub(super) async fn run(shared: Weak<Shared>) {
     }
 }
 
-fn round(shared: &Shared, write: Option<Duration>, late: Duration) {
+fn round(shared: &HostShared, write: Option<Duration>, late: Duration) {
     let groups: Vec<Group> = shared.groups.lock().values().cloned().collect();
     let (mut nodes, mut cannot_lead) = (BTreeSet::new(), Vec::new());
     for group in &groups {

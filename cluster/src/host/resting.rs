@@ -1,6 +1,6 @@
 //! Releases the memory of groups that have become idle after a load.
 
-use super::Shared;
+use super::HostShared;
 use crate::group::Group;
 use crate::id::GroupId;
 use std::collections::BTreeMap;
@@ -49,7 +49,7 @@ impl Activity {
 pub(super) struct Resting(BTreeMap<GroupId, Activity>);
 
 impl Resting {
-    pub(super) fn look(&mut self, shared: &Shared) {
+    pub(super) fn look(&mut self, shared: &HostShared) {
         let groups: Vec<Group> = shared.groups.lock().values().cloned().collect();
         // Limit the groups per check, because each takes a few milliseconds.
         let mut rested = 0;

@@ -9,7 +9,7 @@ use crate::id::{GroupId, Position};
 use crate::log::group::GroupLog;
 use crate::log::{MetaKey, Op};
 use crate::machine::Machine;
-use crate::replica::{Bounds, Replica};
+use crate::replica::{CheckpointLimits, Replica};
 use crate::types::{LogId, Membership, StoredMembership, Vote};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ impl Host {
         machine: Arc<dyn Machine>,
     ) -> Result<Option<Position>, String> {
         let shared = &self.shared;
-        let bounds = Bounds {
+        let bounds = CheckpointLimits {
             log_bytes: u64::MAX,
             waiting_bytes: u64::MAX,
         };

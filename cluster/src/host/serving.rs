@@ -1,6 +1,6 @@
 //! Routes requests from other nodes to their groups.
 
-use super::Shared;
+use super::HostShared;
 use crate::group::Group;
 use crate::id::{GroupId, NodeId};
 use crate::snapshot;
@@ -9,7 +9,7 @@ use crate::wire::{presence, refused};
 use futures::future::BoxFuture;
 use sojourn_proto::cluster::Refused;
 
-impl Shared {
+impl HostShared {
     /// Returns the group, or the reason why it cannot serve requests.
     fn answering(&self, id: GroupId) -> Result<Group, String> {
         if let Some(failure) = &*self.failed.borrow() {
@@ -24,7 +24,7 @@ impl Shared {
     }
 }
 
-impl Serve for Shared {
+impl Serve for HostShared {
     fn answer(
         &self,
         from: NodeId,

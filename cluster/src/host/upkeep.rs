@@ -2,11 +2,11 @@
 //!
 //! The groups and the log do the work itself.
 
-use super::Shared;
+use super::HostShared;
 use super::resting::Resting;
 use crate::env::Executor;
 use crate::error::{CheckpointError, OpenError};
-use crate::group::Request;
+use crate::group::CheckpointRequest;
 use parking_lot::{Condvar, Mutex};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
@@ -30,13 +30,13 @@ pub(super) struct PurgeSignal {
 
 /// Writes the requested checkpoints one at a time, since concurrent ones would only compete for sled and the disk.
 pub(super) async fn make_checkpoints(
-    shared: Weak<Shared>,
-    mut requested: mpsc::UnboundedReceiver<Request>,
+    shared: Weak<HostShared>,
+    mut requested: mpsc::UnboundedReceiver<CheckpointRequest>,
 ) {
     while let Some(request) = requested.recv().await {
         let (id, tell) = match request {
-            Request::Due(id) => (id, None),
-            Request::Now(id, tell) => (id, Some(tell)),
+            CheckpointRequest::Due(id) => (id, None),
+            CheckpointRequest::Now(id, tell) => (id, Some(tell)),
         };
         let known = shared
             .upgrade()
@@ -60,7 +60,7 @@ pub(super) async fn make_checkpoints(
 }
 
 /// Periodically writes the commit marks of an idle log and requests timed checkpoints.
-pub(super) async fn look_after(shared: Weak<Shared>) {
+pub(super) async fn look_after(shared: Weak<HostShared>) {
     let mut marks = tokio::time::interval(MARKS_EVERY);
     marks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut looked = tokio::time::Instant::now();
@@ -88,7 +88,7 @@ pub(super) async fn look_after(shared: Weak<Shared>) {
 }
 
 /// Frees old log files, and asks for checkpoints of the groups that hold on to them.
-fn purge_once(shared: &Shared) {
+fn purge_once(shared: &HostShared) {
     if shared.failed.borrow().is_some() {
         return;
     }
@@ -107,7 +107,7 @@ fn purge_once(shared: &Shared) {
 }
 
 /// Purges on a dedicated thread, because rewriting is slow and may hang after a failed fsync.
-pub(super) fn start_purging(shared: &Arc<Shared>) -> Result<Option<JoinHandle<()>>, OpenError> {
+pub(super) fn start_purging(shared: &Arc<HostShared>) -> Result<Option<JoinHandle<()>>, OpenError> {
     if matches!(shared.env.executor, Executor::Tasks { .. }) {
         return Ok(None);
     }

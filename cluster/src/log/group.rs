@@ -9,7 +9,7 @@ mod storage;
 use super::MetaKey;
 use super::writer::LogWriter;
 use crate::error::{OpenError, todo};
-use crate::format::{self, Left};
+use crate::format::{self, Tombstone};
 use crate::id::{GroupId, Position};
 use crate::types::{Entry, LogId, StorageError, StorageIoError, Vote};
 use openraft::AnyError;
@@ -29,9 +29,9 @@ struct Cached {
     bytes: usize,
 }
 
-struct State {
+struct GroupLogState {
     /// The tombstone of this node's previous replica of the group.
-    left: Left,
+    left: Tombstone,
     vote: Option<Vote>,
     /// A newer vote that is not on disk yet.
     saving_vote: Option<Vote>,
@@ -50,7 +50,7 @@ struct State {
     written_bytes: u64,
 }
 
-impl State {
+impl GroupLogState {
     fn next(&self) -> u64 {
         self.last.map_or(0, |id| id.index + 1)
     }
@@ -87,7 +87,7 @@ struct Inner {
     group: GroupId,
     writer: LogWriter,
     cache_bytes: usize,
-    state: Mutex<State>,
+    state: Mutex<GroupLogState>,
     /// Entries before this index are in the store.
     durable: Arc<AtomicU64>,
     replica: OnceLock<Followed>,
@@ -178,7 +178,7 @@ impl GroupLog {
         if committed > last {
             committed = last;
         }
-        let state = State {
+        let state = GroupLogState {
             left,
             vote,
             saving_vote: None,
@@ -270,10 +270,10 @@ impl GroupLog {
 
     /// Builds this replica's tombstone, merged with any earlier one. The vote is saved as uncommitted, so that a replica
     /// that rejoins neither leads nor assumes a leader.
-    pub(crate) fn leave(&self) -> Left {
+    pub(crate) fn leave(&self) -> Tombstone {
         let state = self.inner.state.lock();
         let given = |vote: Vote| Vote::new(vote.leader_id.term, vote.leader_id.node_id);
-        Left {
+        Tombstone {
             vote: state.vote.map(given),
             last: state.last.max(state.left.last),
         }

@@ -27,7 +27,7 @@ pub struct TornTail {
 
 /// One of raft-engine's two queues of files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Row {
+pub enum FileQueue {
     /// New records.
     Append,
     /// Live records that were copied out of old files.
@@ -37,7 +37,7 @@ pub enum Row {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FileScan {
     pub path: PathBuf,
-    pub row: Row,
+    pub row: FileQueue,
     /// The file's sequence number in its queue.
     pub number: u64,
     pub bytes: u64,
@@ -45,12 +45,12 @@ pub struct FileScan {
     pub good_bytes: u64,
     /// The last index of each group in the good records.
     pub last: BTreeMap<GroupId, u64>,
-    pub rest: Rest,
+    pub rest: FileTail,
 }
 
 /// The contents of a file after its valid prefix.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Rest {
+pub enum FileTail {
     Nothing,
     /// Preallocated space, filled with zeros.
     Reserved,
@@ -164,7 +164,7 @@ fn number(bytes: &mut &[u8]) -> Option<u64> {
 }
 
 /// The files of a log, in order.
-pub(crate) fn files(dir: &Path) -> Result<Vec<(Row, u64, PathBuf)>, OpenError> {
+pub(crate) fn files(dir: &Path) -> Result<Vec<(FileQueue, u64, PathBuf)>, OpenError> {
     let listed =
         std::fs::read_dir(dir).map_err(|e| OpenError::io("listing the log directory", dir, e))?;
     let mut found = Vec::new();
@@ -179,8 +179,8 @@ pub(crate) fn files(dir: &Path) -> Result<Vec<(Row, u64, PathBuf)>, OpenError> {
             continue;
         };
         let row = match suffix {
-            ".raftlog" => Row::Append,
-            ".rewrite" => Row::Rewrite,
+            ".raftlog" => FileQueue::Append,
+            ".rewrite" => FileQueue::Rewrite,
             _ => continue,
         };
         if let Ok(number) = digits.parse() {
@@ -199,7 +199,7 @@ fn is_header(header: &[u8]) -> bool {
 }
 
 /// Scans a whole file.
-pub(crate) fn file(row: Row, number: u64, path: &Path) -> Result<FileScan, OpenError> {
+pub(crate) fn file(row: FileQueue, number: u64, path: &Path) -> Result<FileScan, OpenError> {
     let data = std::fs::read(path).map_err(|e| OpenError::io("reading the log", path, e))?;
     let mut good = 0;
     let mut last = BTreeMap::new();
@@ -222,16 +222,16 @@ pub(crate) fn file(row: Row, number: u64, path: &Path) -> Result<FileScan, OpenE
     })
 }
 
-fn rest(data: &[u8], good: usize, number: u64) -> Rest {
+fn rest(data: &[u8], good: usize, number: u64) -> FileTail {
     if good == data.len() {
-        return Rest::Nothing;
+        return FileTail::Nothing;
     }
     let Some(end) = data[good..]
         .iter()
         .rposition(|b| *b != 0)
         .map(|at| good + at + 1)
     else {
-        return Rest::Reserved;
+        return FileTail::Reserved;
     };
     let mut at = good + 1;
     let mut next_good = None;
@@ -248,8 +248,8 @@ fn rest(data: &[u8], good: usize, number: u64) -> Rest {
         }
     }
     match next_good {
-        Some(next_good) => Rest::Damaged { next_good, last },
-        None => Rest::Torn {
+        Some(next_good) => FileTail::Damaged { next_good, last },
+        None => FileTail::Torn {
             bytes: (end - good) as u64,
         },
     }
@@ -280,18 +280,18 @@ pub(crate) fn cut_torn_tail(dir: &Path) -> Result<Vec<TornTail>, OpenError> {
     }
     let follows = |row, number| files.iter().any(|(r, n, _)| *r == row && *n < number);
     let mut torn = Vec::new();
-    for row in [Row::Append, Row::Rewrite] {
+    for row in [FileQueue::Append, FileQueue::Rewrite] {
         let Some((_, number, path)) = files.iter().rev().find(|(r, ..)| *r == row) else {
             continue;
         };
         let scan = file(row, *number, path)?;
         let bytes = match scan.rest {
             // The disk filled up just after this file was created. If it is the only file, it may have been wiped instead.
-            Rest::Nothing if scan.bytes == 0 && follows(row, *number) => 0,
-            Rest::Nothing => continue,
-            Rest::Reserved => 0,
-            Rest::Torn { bytes } => bytes,
-            Rest::Damaged { .. } => return Err(file_damaged(&scan)),
+            FileTail::Nothing if scan.bytes == 0 && follows(row, *number) => 0,
+            FileTail::Nothing => continue,
+            FileTail::Reserved => 0,
+            FileTail::Torn { bytes } => bytes,
+            FileTail::Damaged { .. } => return Err(file_damaged(&scan)),
         };
         if scan.good_bytes == 0 {
             // The header is synced before the first record, so a longer file with a bad header is corrupt rather than torn.
@@ -347,7 +347,7 @@ pub(crate) fn damaged(dir: &Path, why: &str) -> OpenError {
         Ok(scans) => scans,
         Err(e) => return e,
     };
-    match scans.iter().find(|scan| scan.rest != Rest::Nothing) {
+    match scans.iter().find(|scan| scan.rest != FileTail::Nothing) {
         Some(scan) => file_damaged(scan),
         None => OpenError::Damaged {
             what: format!("the log files are intact but inconsistent with each other ({why})"),
@@ -360,7 +360,7 @@ pub(crate) fn damaged(dir: &Path, why: &str) -> OpenError {
 
 fn file_damaged(scan: &FileScan) -> OpenError {
     let behind = match &scan.rest {
-        Rest::Damaged { next_good, .. } => {
+        FileTail::Damaged { next_good, .. } => {
             format!(", followed by valid records at offset {next_good}")
         }
         _ => String::new(),
@@ -408,7 +408,7 @@ mod tests {
             data[..8].copy_from_slice(&(64_u64 << 8).to_be_bytes());
             data[8..16].copy_from_slice(&footer_at.to_be_bytes());
             assert!(record(&data, 0, 1).is_none(), "footer at {footer_at}");
-            assert_eq!(rest(&data, 0, 1), Rest::Torn { bytes: 64 });
+            assert_eq!(rest(&data, 0, 1), FileTail::Torn { bytes: 64 });
         }
     }
 }

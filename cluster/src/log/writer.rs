@@ -23,7 +23,7 @@ use tokio::sync::{Notify, oneshot, watch};
 const GATHERED_BYTES: usize = 64 << 20;
 
 /// Whom to notify when a change is durable.
-pub(crate) enum Done {
+pub(crate) enum OnDurable {
     /// Notifies openraft of an append, and sets `durable` to `next`, the index after its last entry.
     Flushed {
         callback: LogFlushed<TypeConfig>,
@@ -34,10 +34,10 @@ pub(crate) enum Done {
     Nobody,
 }
 
-impl Done {
+impl OnDurable {
     fn notify(self, result: &Result<(), Failure>) {
         match self {
-            Done::Flushed {
+            OnDurable::Flushed {
                 callback,
                 durable,
                 next,
@@ -52,8 +52,8 @@ impl Done {
                         .map_err(|f| std::io::Error::other(f.to_string())),
                 );
             }
-            Done::Waiter(waiter) => drop(waiter.send(result.clone())),
-            Done::Nobody => {}
+            OnDurable::Waiter(waiter) => drop(waiter.send(result.clone())),
+            OnDurable::Nobody => {}
         }
     }
 }
@@ -61,7 +61,7 @@ impl Done {
 /// Operations that must be written atomically.
 struct Change {
     ops: Vec<Op>,
-    done: Done,
+    done: OnDurable,
 }
 
 #[derive(Default)]
@@ -71,11 +71,11 @@ struct Queue {
     marks: BTreeMap<GroupId, Vec<u8>>,
     /// Write the marks even if no entries are queued.
     write_marks: bool,
-    state: State,
+    state: WriterState,
 }
 
 #[derive(Default, Clone, PartialEq)]
-enum State {
+enum WriterState {
     #[default]
     Open,
     /// Write what is queued, then end.
@@ -119,8 +119,8 @@ impl Drop for WriterGuard {
     fn drop(&mut self) {
         {
             let mut queue = self.shared.queue.lock();
-            if queue.state == State::Open {
-                queue.state = State::Abandoned;
+            if queue.state == WriterState::Open {
+                queue.state = WriterState::Abandoned;
             }
         }
         self.shared.work.notify_all();
@@ -176,11 +176,11 @@ impl LogWriter {
     }
 
     /// Queues a change. Changes of one caller are written in the order given.
-    pub(crate) fn write(&self, ops: impl IntoIterator<Item = Op>, done: Done) {
+    pub(crate) fn write(&self, ops: impl IntoIterator<Item = Op>, done: OnDurable) {
         let refused = {
             let mut queue = self.shared.queue.lock();
             match &queue.state {
-                State::Open => {
+                WriterState::Open => {
                     let idle = !queue.has_work();
                     let ops = ops.into_iter().collect();
                     queue.changes.push_back(Change { ops, done });
@@ -189,8 +189,8 @@ impl LogWriter {
                     }
                     return;
                 }
-                State::Failed(failure) => failure.clone(),
-                State::Closing | State::Abandoned => Failure {
+                WriterState::Failed(failure) => failure.clone(),
+                WriterState::Closing | WriterState::Abandoned => Failure {
                     what: "writing the log: it is closed".to_owned(),
                     where_: self.shared.store.place(),
                     todo: "start the node again".to_owned(),
@@ -206,7 +206,7 @@ impl LogWriter {
         ops: impl IntoIterator<Item = Op>,
     ) -> Result<(), Failure> {
         let (tx, rx) = oneshot::channel();
-        self.write(ops, Done::Waiter(tx));
+        self.write(ops, OnDurable::Waiter(tx));
         rx.await.unwrap_or_else(|_| {
             Err(Failure {
                 what: "writing the log: its writer has stopped".to_owned(),
@@ -229,7 +229,7 @@ impl LogWriter {
     /// Writes any buffered commit marks, unless other work is queued.
     pub(crate) fn write_marks(&self) {
         let mut queue = self.shared.queue.lock();
-        if queue.state == State::Open && !queue.marks.is_empty() && !queue.has_work() {
+        if queue.state == WriterState::Open && !queue.marks.is_empty() && !queue.has_work() {
             queue.write_marks = true;
             self.shared.wake();
         }
@@ -245,9 +245,9 @@ impl LogWriter {
     pub(crate) async fn close(&self) {
         {
             let mut queue = self.shared.queue.lock();
-            if queue.state == State::Open {
+            if queue.state == WriterState::Open {
                 queue.write_marks = !queue.marks.is_empty();
-                queue.state = State::Closing;
+                queue.state = WriterState::Closing;
             }
         }
         self.shared.wake();
@@ -259,7 +259,7 @@ impl LogWriter {
 
 struct Batch {
     ops: Vec<Op>,
-    done: Vec<Done>,
+    done: Vec<OnDurable>,
 }
 
 impl Shared {
@@ -271,10 +271,10 @@ impl Shared {
     /// Returns the next batch, `None` if the queue is empty, or `Err` if the writer must stop.
     fn take(queue: &mut Queue) -> Result<Option<Batch>, ()> {
         match queue.state {
-            State::Abandoned | State::Failed(_) => return Err(()),
-            State::Closing if !queue.has_work() => return Err(()),
-            State::Open if !queue.has_work() => return Ok(None),
-            State::Open | State::Closing => {}
+            WriterState::Abandoned | WriterState::Failed(_) => return Err(()),
+            WriterState::Closing if !queue.has_work() => return Err(()),
+            WriterState::Open if !queue.has_work() => return Ok(None),
+            WriterState::Open | WriterState::Closing => {}
         }
         let mut batch = Batch {
             ops: Vec::new(),
@@ -390,7 +390,7 @@ impl Shared {
             },
         };
         tracing::error!(%failure, "cannot write the log; this node is stopping");
-        self.queue.lock().state = State::Failed(failure.clone());
+        self.queue.lock().state = WriterState::Failed(failure.clone());
         self.failed.send_replace(Some(failure.clone()));
         failure
     }
@@ -399,7 +399,7 @@ impl Shared {
         let (left, result) = {
             let mut queue = self.queue.lock();
             let failure = match &queue.state {
-                State::Failed(failure) => failure.clone(),
+                WriterState::Failed(failure) => failure.clone(),
                 _ => Failure {
                     what: "writing the log: it is closed".to_owned(),
                     where_: self.store.place(),

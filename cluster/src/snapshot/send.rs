@@ -1,6 +1,6 @@
 //! Sends a snapshot to another node.
 
-use super::{PART_BYTES, Pace};
+use super::{PART_BYTES, SendOptions};
 use crate::checkpoint::StoreFault;
 use crate::format::{self, Covering, Manifest};
 use crate::id::{GroupId, NodeId, Position};
@@ -107,7 +107,7 @@ pub(crate) async fn send(
     target: NodeId,
     vote: Vote,
     snapshot: Snapshot<TypeConfig>,
-    pace: &Pace,
+    pace: &SendOptions,
     within: Duration,
 ) -> Result<Vote, String> {
     let handle = *snapshot.snapshot;
@@ -151,7 +151,7 @@ async fn carry(
     id: String,
     handle: &SnapshotHandle,
     manifest: &Manifest,
-    pace: &Pace,
+    pace: &SendOptions,
 ) -> Ended {
     let begin = proto::SnapshotBegin {
         vote: Some(format::vote_record(&vote)),
@@ -190,7 +190,7 @@ async fn send_history(
     handle: &SnapshotHandle,
     has: Option<Position>,
     manifest: &Manifest,
-    pace: &Pace,
+    pace: &SendOptions,
 ) -> Result<(), Ended> {
     let broken = |why: String| Ended::Broken(format!("cannot send the history: {why}"));
     let upto = manifest.log_id().map(Position::from);
@@ -233,7 +233,7 @@ async fn send_chunks(
     group: GroupId,
     handle: &SnapshotHandle,
     manifest: &Manifest,
-    pace: &Pace,
+    pace: &SendOptions,
 ) -> Result<(), Ended> {
     let broken = |why: String| Ended::Broken(format!("the checkpoint cannot be read: {why}"));
     let (mut number, mut crc) = (0_u32, 0_u32);

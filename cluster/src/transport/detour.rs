@@ -3,7 +3,7 @@
 //! This works below every protocol on the peer port, so replication, snapshots and forwarded requests all follow.
 
 use super::link::{Link, until};
-use super::peers::Shared;
+use super::peers::TransportShared;
 use super::tunnel::Route;
 use crate::id::NodeId;
 use sojourn_proto::cluster::TunnelPart;
@@ -21,7 +21,7 @@ const DRAIN_FOR: Duration = Duration::from_secs(15);
 const CANDIDATES: usize = 3;
 
 struct Watcher {
-    shared: Arc<Shared>,
+    shared: Arc<TransportShared>,
     to: NodeId,
     link: Arc<Link>,
     /// The link's count of responses when it was last checked.
@@ -31,7 +31,7 @@ struct Watcher {
 }
 
 /// Watches the link to one peer until the transport stops.
-pub(super) async fn watch_link(shared: Arc<Shared>, to: NodeId, link: Arc<Link>) {
+pub(super) async fn watch_link(shared: Arc<TransportShared>, to: NodeId, link: Arc<Link>) {
     let mut ended = shared.ended.subscribe();
     let mut watcher = Watcher {
         shared,

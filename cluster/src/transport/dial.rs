@@ -3,7 +3,7 @@
 //! It does not need this node's ID, so a node that has not joined yet can use it.
 
 use super::peers::PeerConfig;
-use super::probe::{Probed, probe};
+use super::probe::{ProbedConnection, probe};
 use super::tls::Keys;
 use super::tunnel::{self, Route};
 use super::wire::Wire;
@@ -134,7 +134,7 @@ impl Dialer {
         keys: Option<&Keys>,
         uri: &Uri,
         route: Option<Route>,
-    ) -> io::Result<TokioIo<Probed>> {
+    ) -> io::Result<TokioIo<ProbedConnection>> {
         let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(0));
         let wire = if let Some(route) = route {
             let direct = Dialer {
@@ -183,7 +183,7 @@ impl Dialer {
     }
 }
 
-type Opening = BoxFuture<'static, io::Result<TokioIo<Probed>>>;
+type Opening = BoxFuture<'static, io::Result<TokioIo<ProbedConnection>>>;
 
 /// Formats a gRPC status with its causes.
 pub(super) fn reason(status: &Status) -> String {

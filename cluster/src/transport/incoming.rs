@@ -2,7 +2,7 @@
 //!
 //! The peer is identified later.
 
-use super::peers::Shared;
+use super::peers::TransportShared;
 use super::tls::Keys;
 use super::wire::Wire;
 use futures::future::BoxFuture;
@@ -29,14 +29,14 @@ const HEARD_OUT_BYTES: u64 = 64 << 10;
 /// Accepts connections, and immediately closes any that exceed the limit.
 pub(super) struct Incoming {
     listener: TcpListener,
-    shared: Arc<Shared>,
+    shared: Arc<TransportShared>,
     keys: Option<Arc<Keys>>,
     /// TLS handshakes in progress, which count towards the connection limit.
-    greeted: FuturesUnordered<BoxFuture<'static, Option<Counted>>>,
+    greeted: FuturesUnordered<BoxFuture<'static, Option<CountedConnection>>>,
 }
 
 impl Incoming {
-    pub(super) fn new(listener: TcpListener, shared: Arc<Shared>) -> Self {
+    pub(super) fn new(listener: TcpListener, shared: Arc<TransportShared>) -> Self {
         let keys = shared.dialer.keys().cloned();
         Incoming {
             listener,
@@ -48,7 +48,7 @@ impl Incoming {
 }
 
 impl Stream for Incoming {
-    type Item = io::Result<Counted>;
+    type Item = io::Result<CountedConnection>;
 
     fn poll_next(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Self::Item>> {
         let this = &mut *self;
@@ -66,7 +66,7 @@ impl Stream for Incoming {
             drop(stream.set_nodelay(true));
             match &this.keys {
                 None => {
-                    return Poll::Ready(Some(Ok(Counted {
+                    return Poll::Ready(Some(Ok(CountedConnection {
                         wire: Wire::Plain(stream),
                         _place: place,
                     })));
@@ -94,7 +94,7 @@ async fn greet(
     stream: TcpStream,
     from: SocketAddr,
     place: ConnectionSlot,
-) -> Option<Counted> {
+) -> Option<CountedConnection> {
     let shared = place.shared.clone();
     let within = shared.cfg.connect_within;
     let handshake = async {
@@ -113,7 +113,7 @@ async fn greet(
     };
     let why = match tokio::time::timeout(within, handshake).await {
         Ok(Ok(wire)) => {
-            return Some(Counted {
+            return Some(CountedConnection {
                 wire,
                 _place: place,
             });
@@ -140,12 +140,12 @@ async fn say_why(mut stream: TcpStream) {
 
 /// Counts towards the connection limit until it is dropped.
 struct ConnectionSlot {
-    shared: Arc<Shared>,
+    shared: Arc<TransportShared>,
 }
 
 impl ConnectionSlot {
     /// `None` when all are taken.
-    fn take(shared: &Arc<Shared>) -> Option<ConnectionSlot> {
+    fn take(shared: &Arc<TransportShared>) -> Option<ConnectionSlot> {
         let mut counts = shared.counts.lock();
         if counts.incoming >= shared.cfg.connections {
             counts.strangers += 1;
@@ -165,18 +165,18 @@ impl Drop for ConnectionSlot {
 }
 
 /// A connection that holds a [`ConnectionSlot`].
-pub(super) struct Counted {
+pub(super) struct CountedConnection {
     wire: Wire,
     _place: ConnectionSlot,
 }
 
-impl Connected for Counted {
+impl Connected for CountedConnection {
     type ConnectInfo = ();
 
     fn connect_info(&self) {}
 }
 
-impl AsyncRead for Counted {
+impl AsyncRead for CountedConnection {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -186,7 +186,7 @@ impl AsyncRead for Counted {
     }
 }
 
-impl AsyncWrite for Counted {
+impl AsyncWrite for CountedConnection {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

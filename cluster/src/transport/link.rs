@@ -27,7 +27,7 @@ type Answer = Result<FrameBody, TransportError>;
 /// Where each node is, as host:port.
 pub(super) type AddressBook = BTreeMap<NodeId, String>;
 
-enum State {
+enum LinkState {
     /// Requests are queued until the attempt finishes.
     Connecting,
     Up,
@@ -43,7 +43,7 @@ struct Waiting {
 }
 
 struct Inner {
-    state: State,
+    state: LinkState,
     queue: VecDeque<Waiting>,
     queue_bytes: usize,
     asked: BTreeMap<u64, oneshot::Sender<Answer>>,
@@ -67,12 +67,12 @@ pub(super) struct Link {
 }
 
 /// Cancels a pending request when it is dropped.
-struct Question {
+struct PendingRequest {
     link: Arc<Link>,
     number: u64,
 }
 
-impl Drop for Question {
+impl Drop for PendingRequest {
     fn drop(&mut self) {
         self.link.inner.lock().asked.remove(&self.number);
     }
@@ -83,7 +83,7 @@ impl Link {
         Arc::new(Link {
             to,
             inner: Mutex::new(Inner {
-                state: State::Connecting,
+                state: LinkState::Connecting,
                 queue: VecDeque::new(),
                 queue_bytes: 0,
                 asked: BTreeMap::new(),
@@ -115,9 +115,9 @@ impl Link {
     pub(super) fn figures(&self) -> PeerFigures {
         let inner = self.inner.lock();
         let (up, why) = match &inner.state {
-            State::Up => (true, None),
-            State::Connecting => (false, Some("connecting".to_owned())),
-            State::Down(why) => (false, Some(why.clone())),
+            LinkState::Up => (true, None),
+            LinkState::Connecting => (false, Some("connecting".to_owned())),
+            LinkState::Down(why) => (false, Some(why.clone())),
         };
         PeerFigures {
             up,
@@ -134,7 +134,7 @@ impl Link {
         self: &Arc<Self>,
         group: GroupId,
         body: FrameBody,
-    ) -> Result<(Question, oneshot::Receiver<Answer>), TransportError> {
+    ) -> Result<(PendingRequest, oneshot::Receiver<Answer>), TransportError> {
         let bytes = body.encoded_len() + FRAME_OVERHEAD;
         if bytes > self.message_bytes {
             return Err(TransportError::TooLarge {
@@ -144,7 +144,7 @@ impl Link {
             });
         }
         let mut inner = self.inner.lock();
-        if let State::Down(why) = &inner.state {
+        if let LinkState::Down(why) = &inner.state {
             return Err(TransportError::Unreachable {
                 node: self.to,
                 why: why.clone(),
@@ -179,7 +179,7 @@ impl Link {
         });
         drop(inner);
         self.filled.notify_one();
-        let question = Question {
+        let question = PendingRequest {
             link: self.clone(),
             number,
         };
@@ -252,14 +252,14 @@ impl Link {
         }
     }
 
-    fn set(&self, state: State) {
+    fn set(&self, state: LinkState) {
         self.inner.lock().state = state;
     }
 
     /// Marks the link as down and fails all pending requests.
     fn down(&self, why: &str) {
         let mut inner = self.inner.lock();
-        inner.state = State::Down(why.to_owned());
+        inner.state = LinkState::Down(why.to_owned());
         inner.queue.clear();
         inner.queue_bytes = 0;
         let asked = std::mem::take(&mut inner.asked);
@@ -289,7 +289,7 @@ pub(super) async fn keep(
         let why = match &address {
             None => "its address is unknown".to_owned(),
             Some(address) => {
-                link.set(State::Connecting);
+                link.set(LinkState::Connecting);
                 tokio::select! {
                     biased;
                     () = until(&mut ended) => "this node is stopping".to_owned(),
@@ -391,7 +391,7 @@ async fn session(
     *pause = cfg.retry_min;
     {
         let mut inner = link.inner.lock();
-        inner.state = State::Up;
+        inner.state = LinkState::Up;
         inner.figures.connects += 1;
     }
     let sending = async {

@@ -199,7 +199,7 @@ impl Greeting {
 }
 
 /// State shared between the transport and its tasks.
-pub(super) struct Shared {
+pub(super) struct TransportShared {
     pub(super) cfg: Arc<PeerConfig>,
     pub(super) dialer: Dialer,
     pub(super) links: Mutex<BTreeMap<NodeId, Arc<Link>>>,
@@ -220,7 +220,7 @@ pub(super) struct Counts {
 
 /// The transport between real nodes.
 pub struct PeerTransport {
-    shared: Arc<Shared>,
+    shared: Arc<TransportShared>,
     /// The runtime for the transport's tasks, regardless of the caller's runtime.
     runtime: Handle,
     address: SocketAddr,
@@ -266,7 +266,7 @@ impl PeerTransport {
         let address = address.map_err(|e| not_listening("a socket".to_owned(), e))?;
         let dialer = Dialer::new(&cfg)?;
         Ok(Arc::new(PeerTransport {
-            shared: Arc::new(Shared {
+            shared: Arc::new(TransportShared {
                 cfg: Arc::new(cfg),
                 dialer,
                 links: Mutex::default(),

@@ -21,7 +21,7 @@ const MAX_WORDS: usize = 1024;
 
 /// A connection whose preface has already been sent. It discards the HTTP/2 client's own preface, and replays the response
 /// that the probe consumed.
-pub(super) struct Probed {
+pub(super) struct ProbedConnection {
     wire: Wire,
     unsaid: usize,
     heard: Vec<u8>,
@@ -37,7 +37,7 @@ fn strange(found: &[u8]) -> io::Error {
 }
 
 /// Sends the preface and checks the response.
-pub(super) async fn probe(mut wire: Wire) -> io::Result<Probed> {
+pub(super) async fn probe(mut wire: Wire) -> io::Result<ProbedConnection> {
     wire.write_all(PREFACE).await?;
     wire.flush().await?;
     let mut heard = vec![0; HEAD];
@@ -63,7 +63,7 @@ pub(super) async fn probe(mut wire: Wire) -> io::Result<Probed> {
             return Err(io::Error::new(io::ErrorKind::ConnectionRefused, words));
         }
     }
-    Ok(Probed {
+    Ok(ProbedConnection {
         wire,
         unsaid: PREFACE.len(),
         heard,
@@ -71,7 +71,7 @@ pub(super) async fn probe(mut wire: Wire) -> io::Result<Probed> {
     })
 }
 
-impl AsyncRead for Probed {
+impl AsyncRead for ProbedConnection {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -92,7 +92,7 @@ impl AsyncRead for Probed {
     }
 }
 
-impl AsyncWrite for Probed {
+impl AsyncWrite for ProbedConnection {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,

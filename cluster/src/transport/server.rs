@@ -5,7 +5,7 @@
 use super::admission::GreetingError;
 use super::incoming::Incoming;
 use super::link::until;
-use super::peers::{Greeting, Shared};
+use super::peers::{Greeting, TransportShared};
 use super::{FrameBody, SNAPSHOT_PARTS, Serve, SnapshotIn, tunnel};
 use crate::id::{GroupId, NodeId};
 use futures::FutureExt;
@@ -29,12 +29,12 @@ const ANSWERS_AHEAD: usize = 4;
 /// Serves the peer port.
 #[derive(Clone)]
 pub(super) struct Server {
-    shared: Arc<Shared>,
+    shared: Arc<TransportShared>,
     node: Weak<dyn Serve>,
 }
 
 impl Server {
-    pub(super) fn new(shared: Arc<Shared>, node: Weak<dyn Serve>) -> Self {
+    pub(super) fn new(shared: Arc<TransportShared>, node: Weak<dyn Serve>) -> Self {
         Server { shared, node }
     }
 

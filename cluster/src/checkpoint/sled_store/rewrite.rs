@@ -3,7 +3,7 @@
 //! The copy is made in `NAME.new`. `NAME` is then renamed to `NAME.old`, the copy to `NAME`, and the old files are
 //! deleted. [`recover`] finishes or discards a rewrite that a crash interrupted.
 
-use super::{CORRUPT_MARK, Opened, RESERVE_BYTES, SledStore, guarded, open_sled};
+use super::{CORRUPT_MARK, OpenSled, RESERVE_BYTES, SledStore, guarded, open_sled};
 use crate::checkpoint::StoreFault;
 use std::io;
 use std::path::Path;
@@ -39,7 +39,7 @@ pub(super) fn recover(dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
-fn copy(from: &Opened, to: &Opened) -> sled::Result<()> {
+fn copy(from: &OpenSled, to: &OpenSled) -> sled::Result<()> {
     for (from, to) in [(&from.chunks, &to.chunks), (&from.manifests, &to.manifests)] {
         for row in from.iter() {
             let (key, value) = row?;
@@ -100,7 +100,7 @@ impl SledStore {
             std::thread::sleep(REOPEN_PAUSE);
         };
         // The copy includes unflushed writes, so checkpoints in progress can continue.
-        *opened = Some(Opened { number, ..reopened });
+        *opened = Some(OpenSled { number, ..reopened });
         Ok(())
     }
 }

@@ -3,7 +3,7 @@
 use super::{Cached, GroupLog, LIMITED_READ_BYTES, MARK_BYTES};
 use crate::error::Failure;
 use crate::format;
-use crate::log::writer::Done;
+use crate::log::writer::OnDurable;
 use crate::log::{MetaKey, Op};
 use crate::types::{Entry, LogId, StorageError, StorageIoError, TypeConfig, Vote};
 use bytes::Bytes;
@@ -147,13 +147,13 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
                     first,
                     entries: encoded,
                 });
-                Done::Flushed {
+                OnDurable::Flushed {
                     callback,
                     durable: inner.durable.clone(),
                     next,
                 }
             }
-            None => Done::Flushed {
+            None => OnDurable::Flushed {
                 callback,
                 durable: inner.durable.clone(),
                 next,
@@ -242,7 +242,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
             },
         ];
         // No need to wait: entries that reappear after a crash precede the checkpoint and are ignored.
-        inner.writer.write(ops, Done::Nobody);
+        inner.writer.write(ops, OnDurable::Nobody);
         Ok(())
     }
 }
