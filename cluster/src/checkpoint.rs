@@ -418,7 +418,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stored_chunk_has_these_bytes_for_ever() {
+    fn the_chunk_format_is_stable() {
         let mut packer = zstd::bulk::Compressor::new(1).expect("a compressor");
         let stored = pack(&mut packer, b"abc");
         assert_eq!(stored[4..], *b"\x00\x03\x00\x00\x00abc");

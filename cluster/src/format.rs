@@ -314,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_has_these_bytes_for_ever() {
+    fn the_entry_format_is_stable() {
         let proposal = Proposal {
             kind: EntryKind::Decisions,
             body: Bytes::from_static(b"abc"),
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn a_manifest_has_these_bytes_for_ever() {
+    fn the_manifest_format_is_stable() {
         let manifest = Manifest {
             cover: Some(Cover {
                 group: 4,
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn votes_and_positions_have_these_bytes_for_ever() {
+    fn the_vote_and_position_formats_are_stable() {
         let mut vote = Vote::new(5, 1);
         vote.commit();
         assert_eq!(encode_vote(&vote), b"\x01\x08\x05\x10\x01\x18\x01");
@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_known_is_refused_by_name() {
+    fn unknown_formats_and_kinds_are_rejected() {
         let empty = decode_entry(&Bytes::new()).expect_err("nothing is no entry");
         assert_eq!(
             empty.to_string(),

@@ -564,7 +564,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn readers_that_have_gone_take_no_room() {
+    fn cancelled_reads_do_not_accumulate() {
         let mut reads = Reads::default();
         let staying: Vec<_> = (0..10_000)
             .filter_map(|n| {

@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn groups_and_shards_name_each_other() {
+    fn group_and_shard_ids_convert_both_ways() {
         assert_eq!(GroupId::CATALOG.shard(), None);
         assert_eq!(GroupId::of_shard(ShardId(0)), GroupId(1));
         assert_eq!(

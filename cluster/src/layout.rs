@@ -132,7 +132,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn what_cannot_be_a_layout_says_why() {
+    fn invalid_layouts_are_rejected_with_a_reason() {
         let why = |shards| Layout::new(1, shards).expect_err("no layout").to_string();
         assert_eq!(
             why(vec![vec![1]; 3]),
@@ -195,7 +195,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_the_ring_proposes_is_a_layout(count in 1_u64..9, bits in 0_u32..9, zones in 1_u64..4) {
+        fn the_ring_proposes_valid_layouts(count in 1_u64..9, bits in 0_u32..9, zones in 1_u64..4) {
             let nodes: Vec<RingNode> =
                 (1..=count).map(|id| RingNode { id, zone: format!("z{}", id % zones) }).collect();
             let layout = Layout::new(1, Ring::new(&nodes, VIRTUAL_NODES).propose(1 << bits, 3));

@@ -134,7 +134,7 @@ fn the_log_and_the_replica_pass_openrafts_suite() {
 }
 
 #[test]
-fn they_pass_it_without_a_cache_too() {
+fn openrafts_suite_passes_without_a_cache() {
     Suite::test_all(Builder { cache_bytes: 0 }).expect("the suite passes");
 }
 

@@ -9,4 +9,4 @@ mod frames;
 mod full_disk;
 mod planner;
 mod recovery;
-mod world;
+mod simulation;

@@ -23,7 +23,7 @@ async fn say_some(group: &Group, count: usize) -> usize {
 }
 
 #[test]
-fn bytes_of_log_make_one_and_purge_the_log() {
+fn log_growth_triggers_a_checkpoint_and_a_purge() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let (host, group, ledger) = own_shard(HostConfig {
@@ -55,7 +55,7 @@ fn bytes_of_log_make_one_and_purge_the_log() {
 }
 
 #[test]
-fn waiting_history_makes_one() {
+fn buffered_history_triggers_a_checkpoint() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let (_host, group, _) = own_shard(HostConfig {
@@ -70,7 +70,7 @@ fn waiting_history_makes_one() {
 }
 
 #[test]
-fn time_makes_one_only_if_there_is_news() {
+fn a_timed_checkpoint_needs_new_entries() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let cfg = HostConfig {
@@ -98,7 +98,7 @@ fn time_makes_one_only_if_there_is_news() {
 }
 
 #[test]
-fn at_the_hard_bound_applying_waits_and_then_goes_on() {
+fn the_hard_limit_blocks_applying_until_a_checkpoint_completes() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let (host, group, ledger) = own_shard(HostConfig {

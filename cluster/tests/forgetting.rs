@@ -47,7 +47,7 @@ fn a_group_is_closed_and_opened_again_while_another_goes_on() {
 }
 
 #[test]
-fn what_is_forgotten_is_gone_and_waits_to_be_added() {
+fn a_deleted_replica_reopens_empty_and_waits_to_be_added() {
     let dir = tempfile::tempdir().expect("a folder");
     let cfg = || config(dir.path());
     let mut last = None;
@@ -82,7 +82,7 @@ fn what_is_forgotten_is_gone_and_waits_to_be_added() {
 }
 
 #[test]
-fn the_log_of_a_forgotten_group_is_freed_and_what_was_left_stays() {
+fn deleting_a_group_frees_its_log_but_keeps_its_tombstone() {
     let dir = tempfile::tempdir().expect("a folder");
     let cfg = || HostConfig {
         // Small, so that old files are really rewritten and freed.
@@ -178,7 +178,7 @@ async fn on(dir: &Path, checkpoints: &Arc<SimCheckpoints>) -> Host {
 }
 
 #[test]
-fn a_group_that_is_half_forgotten_is_never_opened_as_if_whole() {
+fn a_partly_deleted_group_cannot_be_opened() {
     let mut halves = 0;
     for calls in 0.. {
         let dir = tempfile::tempdir().expect("a folder");

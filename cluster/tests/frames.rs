@@ -184,7 +184,7 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn what_nodes_say_to_one_another_has_these_bytes_for_ever() {
+fn the_wire_format_is_stable() {
     let kept = include_str!("fixtures/frames.txt");
     let now: String = all()
         .iter()
@@ -194,7 +194,7 @@ fn what_nodes_say_to_one_another_has_these_bytes_for_ever() {
 }
 
 #[test]
-fn the_kept_bytes_are_understood() {
+fn the_recorded_frames_decode() {
     for (name, bytes) in all() {
         let again = if name.starts_with("snapshot") {
             let part = proto::SnapshotPart::decode(bytes.as_slice());

@@ -1,7 +1,7 @@
 //! Many groups on the same nodes share one stream for each pair and direction, and their owners are spread by rank.
 
 use crate::common::{Ledger, machine, soon, until};
-use crate::several::*;
+use crate::harness::*;
 use sojourn_cluster::transport::Transport;
 use sojourn_cluster::{EntryKind, Group, GroupId, NodeId, Role};
 use std::collections::BTreeMap;

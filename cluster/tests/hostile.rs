@@ -1,7 +1,7 @@
 //! The peer port rejects invalid clients with a reason, and the node keeps running.
 
 use crate::common::{Ledger, machine, owned, say, until};
-use crate::several::peer_config;
+use crate::harness::peer_config;
 use futures::StreamExt;
 use sojourn_cluster::transport::peers::{PeerConfig, PeerTransport};
 use sojourn_cluster::transport::{FrameBody, Transport, TransportError};
@@ -147,7 +147,7 @@ fn entry(index: u64, term: u64, voters: Option<Vec<proto::VoterSet>>) -> bytes::
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn questions_that_cannot_be_are_refused_and_the_group_goes_on() {
+async fn invalid_requests_are_rejected_without_stopping_the_group() {
     let node = alone(peer_config(1)).await;
     let (tx, mut answers) = open(&node, Some(hello())).await.expect("welcome");
     answers.message().await.expect("open").expect("a greeting");
@@ -332,7 +332,7 @@ async fn garbage_huge_messages_and_too_many_connections_do_not_stop_the_node() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_cannot_be_sent_is_bounded_and_reported() {
+async fn the_send_queue_is_bounded_and_reports_failures() {
     // A server that accepts connections but never responds.
     let mute = TcpListener::bind("127.0.0.1:0").await.expect("a port");
     let address = mute.local_addr().expect("bound").to_string();

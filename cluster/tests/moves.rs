@@ -1,7 +1,7 @@
 //! Membership changes, and catching up through snapshots.
 
 use crate::common::{Ledger, SHARD, machine, soon, until};
-use crate::several::*;
+use crate::harness::*;
 use sojourn_cluster::MemberError;
 use sojourn_cluster::transport::peers::PeerTransport;
 use sojourn_cluster::transport::{FrameBody, Transport};
@@ -104,7 +104,7 @@ fn a_follower_that_was_away_comes_back_by_snapshot_and_history() {
 }
 
 #[test]
-fn a_snapshot_that_breaks_off_is_given_again_and_history_goes_on_where_it_was() {
+fn an_interrupted_snapshot_is_retried_and_its_history_resumes() {
     world(async |world| {
         *world = World::with(forgetful()).await;
         say_many(world, "first", 20).await;
@@ -386,7 +386,7 @@ fn what_is_kept_for_slow_followers_lets_the_log_shrink_to_its_limit() {
 }
 
 #[test]
-fn changes_that_make_no_sense_are_refused_with_the_reason() {
+fn invalid_membership_changes_are_rejected_with_a_reason() {
     world(async |world| {
         *world = World::of_three().await;
         let owner = world.owner().await;

@@ -1,7 +1,7 @@
 //! Replication and leadership, tested with real sockets and files.
 
 use crate::common::{soon, until};
-use crate::several::*;
+use crate::harness::*;
 use sojourn_cluster::transport::Transport;
 use sojourn_cluster::{ProposeError, Role, TransferError};
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 #[test]
-fn what_is_proposed_is_on_all() {
+fn proposals_reach_every_replica() {
     world(async |world| {
         *world = World::of_three().await;
         let owner = world.owner().await;
@@ -354,7 +354,7 @@ fn a_replica_whose_history_has_gaps_votes_and_does_not_lead() {
 }
 
 #[test]
-fn who_comes_back_listens_before_it_stands_for_election() {
+fn a_restarted_node_listens_before_it_stands_for_election() {
     world(async |world| {
         *world = World::of_three().await;
         let owner = world.owner().await;
@@ -397,7 +397,7 @@ fn who_comes_back_listens_before_it_stands_for_election() {
 
 #[test]
 #[ignore = "slow"]
-fn with_five_voters_the_leadership_is_given_too() {
+fn leadership_transfers_among_five_voters() {
     world(async |world| {
         for id in 1..=5 {
             world.start(id, Part::Voter(vec![1, 2, 3, 4, 5])).await;
@@ -410,7 +410,7 @@ fn with_five_voters_the_leadership_is_given_too() {
 /// As in a catalog whose nodes have come and gone.
 #[test]
 #[ignore = "slow"]
-fn with_five_voters_that_share_the_last_rank_the_leadership_is_given_too() {
+fn leadership_transfers_among_five_voters_that_share_the_last_rank() {
     world(async |world| {
         world.start(1, Part::Voter(vec![1])).await;
         world.settled().await;
@@ -478,7 +478,7 @@ fn all_three_come_back_from_their_logs() {
 
 #[test]
 #[ignore = "slow"]
-fn a_node_that_is_not_heard_or_does_not_hear_changes_nothing_acknowledged() {
+fn one_way_partitions_lose_no_acknowledged_entries() {
     world(async |world| {
         *world = World::of_three().await;
         let owner = world.owner().await;

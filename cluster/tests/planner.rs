@@ -263,7 +263,7 @@ fn zones_keep_replicas_apart_and_cost_evenness_only_where_they_must() {
 }
 
 #[test]
-fn lacking_replicas_come_first_then_those_who_must_go() {
+fn missing_replicas_are_restored_before_nodes_are_drained() {
     let layout = Layout::alone(32, 1).expect("a layout");
     let layout = planned(&layout, &nodes(5)).target;
     let mut all = nodes(6);
@@ -311,7 +311,7 @@ fn a_shard_without_a_majority_is_left_and_reported() {
 }
 
 #[test]
-fn a_plan_that_cannot_be_says_why() {
+fn an_impossible_plan_fails_with_a_reason() {
     let layout = Layout::new(1, vec![vec![1, 2, 3]]).expect("a layout");
     let why = |nodes: &[PlanNode], replicas| {
         let refused = plan(&layout, nodes, PlacementPolicy { replicas });
@@ -350,7 +350,7 @@ fn a_plan_that_cannot_be_says_why() {
 }
 
 #[test]
-fn fewer_nodes_than_wished_hold_what_they_can() {
+fn the_replica_count_is_limited_by_the_node_count() {
     let layout = Layout::new(1, vec![vec![1, 2, 3], vec![3, 2, 1]]).expect("a layout");
     let mut all = nodes(3);
     all[0].standing = Standing::Draining;

@@ -45,7 +45,7 @@ fn a_killed_host_keeps_what_it_acknowledged() {
 }
 
 #[test]
-fn a_checkpoint_lets_the_log_go_and_a_restart_begins_there() {
+fn a_restart_resumes_from_the_checkpoint_after_a_purge() {
     let dir = tempfile::tempdir().expect("a folder");
     let first = killed(async {
         let (host, group, ledger) = own_shard(config(dir.path())).await;
@@ -258,7 +258,7 @@ fn without_a_majority_nobody_owns() {
 }
 
 #[test]
-fn an_opening_that_is_given_up_can_be_tried_again() {
+fn a_cancelled_open_can_be_retried() {
     let dir = tempfile::tempdir().expect("a folder");
     killed(async {
         let host = open(dir.path()).await;

@@ -1,7 +1,7 @@
 //! Other services on the peer port, and the connections to them.
 
 use crate::common::until;
-use crate::several::peer_config;
+use crate::harness::peer_config;
 use sojourn_cluster::transport::dial::Dialer;
 use sojourn_cluster::transport::peers::{PeerConfig, PeerTransport};
 use sojourn_cluster::transport::{Transport, TransportError};
@@ -96,7 +96,7 @@ async fn other_services_are_reached_by_node_and_by_address() {
 }
 
 #[tokio::test]
-async fn what_is_no_address_is_refused_and_what_is_not_there_is_unavailable() {
+async fn invalid_and_unreachable_addresses_are_reported() {
     let dialer = Dialer::new(&PeerConfig::default()).expect("settings");
     for (address, why) in [
         ("nowhere", "it has no port"),

@@ -1,7 +1,7 @@
 //! A sender can abandon a snapshot at any point without leaking resources on the receiver.
 
 use crate::common::{SHARD, soon, until};
-use crate::several::*;
+use crate::harness::*;
 use bytes::Bytes;
 use sojourn_cluster::open_checkpoints;
 use sojourn_cluster::transport::peers::PeerTransport;
@@ -65,7 +65,7 @@ async fn taken_again(giver: &PeerTransport) -> SnapshotOut {
 }
 
 #[test]
-fn one_that_is_given_up_makes_room_for_the_next() {
+fn an_abandoned_snapshot_does_not_block_the_next() {
     world(async |world| {
         world.start(1, Part::Voter(vec![1])).await;
         world.say("before").await;
@@ -85,7 +85,7 @@ fn one_that_is_given_up_makes_room_for_the_next() {
 }
 
 #[test]
-fn no_connection_stays_behind() {
+fn snapshots_do_not_leak_connections() {
     world(async |world| {
         world.start(1, Part::Voter(vec![1])).await;
         world.owner().await;
@@ -113,7 +113,7 @@ fn no_connection_stays_behind() {
 }
 
 #[test]
-fn one_that_is_given_up_while_its_parts_wait_makes_room_too() {
+fn an_abandoned_snapshot_with_queued_parts_does_not_block_the_next() {
     world(async |world| {
         world.start(1, Part::Voter(vec![1])).await;
         world.owner().await;
@@ -152,7 +152,7 @@ fn chunk(body: &[u8]) -> Bytes {
 }
 
 #[test]
-fn what_a_broken_one_has_brought_is_removed_by_the_next() {
+fn the_next_snapshot_deletes_the_chunks_of_an_interrupted_one() {
     world(async |world| {
         world.start(1, Part::Voter(vec![1])).await;
         world.owner().await;

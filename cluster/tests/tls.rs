@@ -1,7 +1,7 @@
 //! Mutual TLS on the peer port. A peer that fails to authenticate is rejected with a reason.
 
 use crate::common::until;
-use crate::several::{Part, World, peer_config, world};
+use crate::harness::{Part, World, peer_config, world};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -168,7 +168,7 @@ fn frames_snapshots_and_services_go_with_tls() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_cannot_show_a_certificate_is_refused_with_the_reason() {
+async fn a_peer_without_a_valid_certificate_is_rejected_with_a_reason() {
     let (authority, other) = (Authority::new("one"), Authority::new("other"));
     let (here, there, mixed, named) = (folder(), folder(), folder(), folder());
     let one = Node::open(1, Some(authority.issue(here.path(), "127.0.0.1"))).await;
@@ -204,7 +204,7 @@ async fn who_cannot_show_a_certificate_is_refused_with_the_reason() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn with_tls_and_without_do_not_meet_and_each_says_so() {
+async fn both_sides_report_a_tls_mismatch() {
     let (authority, dir) = (Authority::new("one"), folder());
     let with = Node::open(1, Some(authority.issue(dir.path(), "127.0.0.1"))).await;
     let without = Node::open(2, None).await;

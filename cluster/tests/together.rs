@@ -2,10 +2,10 @@
 
 mod common;
 mod groups;
+mod harness;
 mod hostile;
 mod moves;
 mod peers;
 mod services;
-mod several;
 mod snapshots;
 mod tls;

@@ -380,7 +380,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_that_was_only_made_is_taken_away_unless_it_is_all() {
+    fn an_empty_file_is_removed_unless_it_is_the_only_one() {
         let folder = tempfile::tempdir().unwrap();
         let made = |number: u64| folder.path().join(format!("{number:016}.raftlog"));
         let mut header = MAGIC.to_vec();
@@ -401,7 +401,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_that_only_look_like_a_record_are_none() {
+    fn a_record_with_an_invalid_footer_offset_is_rejected() {
         // A length of 64 and a valid type, but a footer offset that is out of range.
         for footer_at in [u64::MAX, u64::MAX - 3, u64::MAX - CHECKSUM as u64, 60, 0] {
             let mut data = vec![0xab; 64];

@@ -445,7 +445,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_has_gathered_is_written_in_pieces_the_marks_last() {
+    async fn a_large_queue_is_split_into_batches_with_commit_marks_last() {
         let log = Arc::new(SimLog::new());
         assert_eq!(queue_much(&log).await, [true; 5]);
         assert_eq!((log.writes(), log.bounds(GroupId(1))), (3, Some((0, 4))));

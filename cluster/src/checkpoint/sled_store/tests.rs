@@ -89,7 +89,7 @@ fn a_chunk_that_an_earlier_version_stored_whole_is_read() {
 }
 
 #[test]
-fn the_room_of_removed_chunks_is_used_again() {
+fn the_space_of_deleted_chunks_is_reused() {
     for size in [3 << 10, 8 << 10, 200 << 10] {
         let dir = tempfile::tempdir().expect("a folder");
         let (store, _) = SledStore::open(&dir.path().join("c"), 1 << 20).expect("opens");
@@ -117,7 +117,7 @@ fn the_room_of_removed_chunks_is_used_again() {
 }
 
 #[test]
-fn what_went_with_a_failure_of_another_group_is_not_called_durable() {
+fn flush_reports_writes_lost_in_another_groups_failure() {
     let dir = tempfile::tempdir().expect("a folder");
     let (store, _) = SledStore::open(&dir.path().join("c"), 1 << 20).expect("opens");
     store.put_chunks(A, 1, 0, &[b"a".to_vec()]).expect("stores");

@@ -234,7 +234,7 @@ fn what_was_acknowledged_outlives_every_crash() {
 }
 
 #[test]
-fn the_same_seed_is_the_same_world() {
+fn the_simulation_is_deterministic() {
     let once = crash_often(42, 6);
     let again = crash_often(42, 6);
     assert_eq!(format!("{once:?}"), format!("{again:?}"));
