@@ -123,6 +123,7 @@ impl Deciding<'_> {
             attributes: BTreeMap::new(),
             history: false,
             trace: self.trace,
+            address_time: None,
         };
         if self.must_wait() {
             self.queue(&signal);
