@@ -1,10 +1,10 @@
 import { variable } from "./credentials.js";
 import type { CredentialOptions } from "./credentials.js";
-import { BatchError, RefusedError, SojournError } from "./errors.js";
+import { BatchError, RefusedError, SojournError, warn } from "./errors.js";
 import { toExecution, toExplanation } from "./models.js";
 import type { Execution, Explanation, Receipt, Status } from "./models.js";
 import { Sender } from "./sender.js";
-import { encodeSignal, toIdentifiers, toJson } from "./signal.js";
+import { encodeSignal, toIdentifiers, toJson, toText } from "./signal.js";
 import type { AnySignals, Customer, Signal, SignalFields } from "./signal.js";
 import { Transport } from "./transport.js";
 import * as webhooks from "./webhooks.js";
@@ -19,7 +19,7 @@ export interface ClientOptions extends CredentialOptions {
   urls?: string | readonly string[] | undefined;
   /** The name of your application. A signal is identified by its source and ID. */
   source?: string | undefined;
-  /** The default is `SOJOURN_WORKSPACE`, or else `default`. */
+  /** The default is `SOJOURN_WORKSPACE`, or else the token's only workspace, or else `default`. */
   workspace?: string | undefined;
   /** How long a request may take, including its retries. The default is 30 seconds. */
   timeoutMs?: number | undefined;
@@ -33,7 +33,7 @@ export interface RequestOptions {
 export interface ExecutionQuery extends RequestOptions {
   customer: Customer;
   /** The instance key, if the journey has one. */
-  instance?: string | undefined;
+  instance?: string | number | bigint | undefined;
   /** Lets any replica that has processed this signal respond. Without it, the result reflects every acknowledged signal. */
   after?: Receipt | undefined;
 }
@@ -50,7 +50,10 @@ export interface ExecutionFilter extends RequestOptions {
 /** A client for a Sojourn cluster. `Signals` maps each signal type to its data; `sojourn-types` generates it. */
 export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySignals> {
   readonly webhooks = webhooks;
+  /** The workspace that this client was given, or else `default`. */
   readonly workspace: string;
+  /** An empty name lets the server choose the token's workspace. */
+  readonly #workspace: string;
   readonly #source: string | undefined;
   readonly #timeoutMs: number;
   readonly #transport: Transport;
@@ -60,11 +63,12 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
   constructor(options: ClientOptions = {}) {
     const { urls = variable("SOJOURN_URL") ?? DEFAULT_URL, timeoutMs = 30_000 } = options;
     if (!(timeoutMs > 0)) throw new RangeError("timeoutMs must be positive");
-    this.workspace = options.workspace || (variable("SOJOURN_WORKSPACE") ?? "default");
+    this.#workspace = options.workspace || (variable("SOJOURN_WORKSPACE") ?? "");
+    this.workspace = this.#workspace || "default";
     this.#source = options.source;
     this.#timeoutMs = timeoutMs;
     this.#transport = new Transport(typeof urls === "string" ? urls.split(",") : urls, options);
-    this.#sender = new Sender(this.#transport, this.workspace, timeoutMs);
+    this.#sender = new Sender(this.#transport, this.#workspace, timeoutMs);
   }
 
   /**
@@ -117,16 +121,17 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
   async *executions(filter: ExecutionFilter = {}): AsyncGenerator<Execution, void> {
     const { journey, stage, status = [], customer, where, signal } = filter;
     const request = {
-      workspace: this.workspace,
+      workspace: this.#workspace,
       journey,
       stage,
       statuses: [status].flat().map((name) => `STATUS_${name.toUpperCase()}`),
-      filter: { where, customers: customer && toIdentifiers(customer).slice(0, 1) },
+      filter: { where },
       page_token: "",
     };
     do {
-      type Page = { executions: wire.Execution[]; next_page_token: string };
-      const page = await this.#read<Page>("executions/list", request, signal);
+      type Page = { executions: wire.Execution[]; next_page_token: string; warnings?: string[] };
+      const page = await this.#query<Page>("executions/list", customer, (who) => ({ ...request, ...who }), signal);
+      page.warnings?.forEach(warn);
       yield* page.executions.map(toExecution);
       request.page_token = page.next_page_token;
     } while (request.page_token);
@@ -157,7 +162,7 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
    * @throws {RefusedError} The server rejected the worker's name or credentials.
    */
   work<Data = Record<string, unknown>>(name: string, handler: Handler<Data>, options: WorkOptions = {}): Promise<void> {
-    const connection = { transport: this.#transport, workspace: this.workspace, timeoutMs: this.#timeoutMs };
+    const connection = { transport: this.#transport, workspace: this.#workspace, timeoutMs: this.#timeoutMs };
     return work(connection, name, handler, options);
   }
 
@@ -166,11 +171,36 @@ export class Sojourn<Signals extends { [Type in keyof Signals]: object } = AnySi
     return this.#transport.request(operation, toJson(body), policy);
   }
 
+  /** Reads from the server. `request` builds the body around the fields that select the customer. */
+  async #query<Response>(
+    operation: string,
+    customer: Customer | undefined,
+    request: (who: object) => object,
+    signal: AbortSignal | undefined,
+  ): Promise<Response> {
+    const identifiers = customer === undefined || customer === null ? [] : toIdentifiers(customer);
+    if (identifiers.length > 1) {
+      try {
+        return await this.#read(operation, request({ identifiers }), signal);
+      } catch (error) {
+        // Servers up to 0.3.0 refuse the field itself.
+        const fields = error instanceof RefusedError ? error.fields : {};
+        if (!("identifiers" in fields || "execution.identifiers" in fields)) throw error;
+        warn("this server finds a customer only by the first identifier, which may be someone else's; upgrade it");
+      }
+    }
+    return this.#read(operation, request({ customer: identifiers[0] }), signal);
+  }
+
   async #find<Response>(operation: string, journey: string, query: ExecutionQuery): Promise<Response | null> {
-    const { customer, instance, after, signal } = query;
-    const execution = { workspace: this.workspace, journey, customer: toIdentifiers(customer)[0], instance };
+    const { customer, instance = null, after, signal } = query;
+    const key = instance === null ? null : toText(instance, "instance");
+    const request = (who: object) => ({
+      execution: { workspace: this.#workspace, journey, instance: key, ...who },
+      options: { at_least: after?.position },
+    });
     try {
-      return await this.#read<Response>(operation, { execution, options: { at_least: after?.position } }, signal);
+      return await this.#query<Response>(operation, customer, request, signal);
     } catch (error) {
       const isMissing = error instanceof RefusedError && error.reason === "not_found";
       if (isMissing && !("execution.journey" in error.fields)) return null;

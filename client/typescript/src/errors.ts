@@ -80,3 +80,5 @@ export function messageOf(error: unknown): string {
   // A host with several addresses fails with an error for each, and no message of its own.
   return error.message || (error instanceof AggregateError ? error.errors.map(messageOf).join("; ") : error.name);
 }
+
+export const warn = (message: string) => console.warn(`sojourn: ${message}`);

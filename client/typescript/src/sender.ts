@@ -4,7 +4,7 @@
 // at most one signal for each customer, and is retried to its end before the next one starts.
 
 import { setMaxListeners } from "node:events";
-import { UnavailableError, UnknownOutcomeError } from "./errors.js";
+import { UnavailableError, UnknownOutcomeError, warn } from "./errors.js";
 import type { SojournError } from "./errors.js";
 import { Failure } from "./failure.js";
 import { toReceipt } from "./models.js";
@@ -160,6 +160,11 @@ export class Sender {
       for (const [index, entry] of pending.entries()) {
         const outcome = response instanceof Failure ? response : toOutcome(response.results[index]!);
         if (!(outcome instanceof Failure)) {
+          if (outcome.contentDiffers) {
+            warn(
+              `signal ${JSON.stringify(entry.id)} was ignored: an earlier signal with this ID had different content`,
+            );
+          }
           entry.result = outcome;
           continue;
         }

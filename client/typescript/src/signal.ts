@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import type { Identifier } from "./wire.js";
 
-/** A customer's identifiers by name. The first is the customer key; any other is left out if it is null or undefined. */
+/** A customer's identifiers by name. The first is the customer key; any other is left out if it is null, undefined or blank. */
 export type Customer = Readonly<Record<string, string | number | bigint | null | undefined>>;
 
 /** Any signal type, with any data. To check both, give the client your own map from each type to its data. */
@@ -46,21 +46,30 @@ export function encodeSignal(signal: Signal, defaultSource: string | undefined):
   const lanes = identifiers.map(({ name, value }) =>
     `${name}:${value.replace(/\p{White_Space}/gu, "").toLowerCase()}`.normalize("NFC"),
   );
-  return { id, lanes, json: toJson({ id, source, type, time, identifiers, data, attributes, traceparent }) };
+  // Only the content is repaired, because replacing a character could make two IDs or identifiers equal.
+  const keys = toJson({ id, source, identifiers });
+  const content = wellFormed(toJson({ type: type ?? null, time, data, attributes, traceparent }));
+  return { id, lanes, json: `${keys.slice(0, -1)},${content.slice(1)}` };
 }
 
 export function toIdentifiers(customer: Customer): Identifier[] {
   const given = Object.entries(customer).filter(([, value], i) => i === 0 || (value !== undefined && value !== null));
   if (given.length === 0) throw new TypeError('customer needs an identifier, such as { email: "ada@example.com" }');
-  return given.map(([name, value]) => ({ name, value: toText(value, `customer.${name}`) }));
+  return given
+    .map(([name, value]) => ({ name, value: toText(value, `customer.${name}`) }))
+    .filter(({ value }, i) => i === 0 || value.trim());
 }
 
-function toText(value: unknown, what: string): string {
+export function toText(value: unknown, what: string): string {
   if (typeof value === "string" || typeof value === "bigint" || Number.isSafeInteger(value)) return String(value);
   throw new TypeError(`${what} must be a string or a safe integer, not ${value === null ? "null" : typeof value}`);
 }
 
-/** Like `JSON.stringify`, but refuses the values that it would silently turn into `null` or `{}`. */
+/** Marks a string that is to be written as a number. Node 20 lacks `JSON.rawJSON`. */
+const NUMBER_MARK = randomUUID();
+const MARKED_NUMBER = new RegExp(`"${NUMBER_MARK}(-?\\d+)"`, "g");
+
+/** Like `JSON.stringify`, but writes a BigInt exactly, and refuses the values that it would silently turn into `null` or `{}`. */
 export function toJson(json: unknown): string {
   return JSON.stringify(json, function (this: Record<string, unknown>, key, value: unknown) {
     const original = this[key];
@@ -68,6 +77,13 @@ export function toJson(json: unknown): string {
     if ((typeof number === "number" && !Number.isFinite(number)) || value instanceof Map || value instanceof Set) {
       throw new TypeError(`cannot convert ${key} to JSON: ${String(original)}`);
     }
-    return value;
-  });
+    if (typeof value !== "bigint") return value;
+    // The server's integers have 64 bits, so a larger one keeps its digits as a string.
+    return BigInt.asIntN(64, value) === value ? `${NUMBER_MARK}${value}` : String(value);
+  }).replace(MARKED_NUMBER, "$1");
+}
+
+/** Replaces unpaired surrogates, such as half an emoji, in the result of `toJson`. It escapes no other surrogates. */
+export function wellFormed(json: string): string {
+  return json.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash?: string) => backslash ?? "\uFFFD");
 }

@@ -3,6 +3,7 @@
 
 import { parseArgs } from "node:util";
 import { Sojourn } from "./client.js";
+import { variable } from "./credentials.js";
 import { messageOf } from "./errors.js";
 
 const USAGE = `Usage: sojourn-types [--url URL] [--workspace NAME] > signals.ts
@@ -62,8 +63,9 @@ async function main(): Promise<void> {
   const options = { url: { type: "string" }, workspace: { type: "string" }, help: { type: "boolean" } } as const;
   const { values } = parseArgs({ options });
   if (values.help) return console.log(USAGE);
-  const sojourn = new Sojourn({ urls: values.url, workspace: values.workspace });
-  const catalogue = await sojourn.request<Catalogue>("signal-catalogue/list-types", { workspace: sojourn.workspace });
+  const workspace = values.workspace || variable("SOJOURN_WORKSPACE");
+  const sojourn = new Sojourn({ urls: values.url, workspace });
+  const catalogue = await sojourn.request<Catalogue>("signal-catalogue/list-types", { workspace });
   if (catalogue.incomplete || catalogue.missing_nodes.length > 0) {
     console.error("sojourn-types: the catalogue is incomplete, so some types or fields may be missing");
   }

@@ -5,7 +5,7 @@ import { PermanentError, SojournError, messageOf } from "./errors.js";
 import { Failure } from "./failure.js";
 import { toCall } from "./models.js";
 import type { Call } from "./models.js";
-import { toJson } from "./signal.js";
+import { toJson, wellFormed } from "./signal.js";
 import { ATTEMPT_MS, pause } from "./transport.js";
 import type { Transport } from "./transport.js";
 import type * as wire from "./wire.js";
@@ -73,7 +73,7 @@ export async function work<Data>(
     let response: { accepted: boolean; why: string };
     try {
       const body = toJson({ workspace, worker: `${hostname()}:${process.pid}`, result: { id, ...result } });
-      response = await transport.request("workers/settle", body, {
+      response = await transport.request("workers/settle", wellFormed(body), {
         timeoutMs: withinMs,
         changes: true,
         repeatable: true,
@@ -141,6 +141,5 @@ export async function work<Data>(
 }
 
 function failed(message: string, final: boolean): object {
-  // The round trip through UTF-8 replaces a surrogate that the cut has separated from its pair.
-  return { failed: { error: Buffer.from(message.slice(0, MAX_ERROR_CHARACTERS)).toString(), final } };
+  return { failed: { error: message.slice(0, MAX_ERROR_CHARACTERS), final } };
 }

@@ -1,5 +1,7 @@
 """Send signals to Sojourn, query executions, run workers and verify webhooks."""
 
+from pkgutil import extend_path
+
 from . import webhooks
 from ._async_client import AsyncSojourn
 from ._client import Sojourn
@@ -7,6 +9,9 @@ from ._errors import BatchError, PermanentError, RefusedError, SojournError, Una
 from ._models import Call, Execution, Explanation, Position, Receipt, ReceiptPart, Status
 from ._signal import Customer, Signal
 from .webhooks import Webhook
+
+# protoc generates `sojourn.v1` in another directory, which this package would otherwise hide.
+__path__ = extend_path(__path__, __name__)
 
 __all__ = [
     "AsyncSojourn",

@@ -2,12 +2,12 @@
 
 import asyncio
 import inspect
+import os
 import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
 from datetime import datetime
-from functools import cached_property
 from time import monotonic
 from typing import Any, Self, TypeVar
 from uuid import UUID
@@ -16,7 +16,7 @@ from . import _sending
 from ._base import BaseClient
 from ._errors import UnavailableError
 from ._models import Call, Execution, Explanation, Receipt, Status
-from ._signal import Customer, Signal, encode_signal, new_id
+from ._signal import Customer, Key, Signal, encode_signal, new_id
 from ._transport import Steps
 from ._worker import in_thread, run_workers, stop_on_signals
 
@@ -34,6 +34,16 @@ def _advance(steps: Steps[T]) -> float | tuple[T]:
         return (finished.value,)
 
 
+class _ProcessState:
+    """The state that a forked process cannot use, because its parent's threads and tasks do not run in it."""
+
+    def __init__(self) -> None:
+        self.pid = os.getpid()
+        self.executor = ThreadPoolExecutor(MAX_CONCURRENT_REQUESTS, "sojourn")
+        self.turns: dict[str, asyncio.Future[set[str]]] = {}
+        """The latest unfinished send in each lane. Its result is the lanes in which a signal must be sent again."""
+
+
 class AsyncSojourn(BaseClient):
     """The asyncio version of `Sojourn`. Use it from one event loop at a time.
 
@@ -41,15 +51,13 @@ class AsyncSojourn(BaseClient):
     """
 
     _loop: asyncio.AbstractEventLoop
+    _state: _ProcessState | None = None
 
-    @cached_property
-    def _executor(self) -> ThreadPoolExecutor:
-        return ThreadPoolExecutor(MAX_CONCURRENT_REQUESTS, "sojourn")
-
-    @cached_property
-    def _turns(self) -> dict[str, asyncio.Future[set[str]]]:
-        """The latest unfinished send in each lane. Its result is the lanes in which a signal must be sent again."""
-        return {}
+    @property
+    def _process(self) -> _ProcessState:
+        if self._state is None or self._state.pid != os.getpid():
+            self._state = _ProcessState()
+        return self._state
 
     async def _run(self, steps: Steps[T]) -> T:
         expires = monotonic() + self._timeout
@@ -60,10 +68,10 @@ class AsyncSojourn(BaseClient):
             return _advance(steps)
 
         loop = asyncio.get_running_loop()
-        step = await loop.run_in_executor(self._executor, begin)
+        step = await loop.run_in_executor(self._process.executor, begin)
         while not isinstance(step, tuple):
             await asyncio.sleep(step)
-            step = await loop.run_in_executor(self._executor, lambda: _advance(steps))
+            step = await loop.run_in_executor(self._process.executor, lambda: _advance(steps))
         return step[0]
 
     async def send(
@@ -95,16 +103,17 @@ class AsyncSojourn(BaseClient):
     async def _send(self, signals: Iterable[Signal]) -> list[_sending.Result]:
         encoded = [encode_signal(signal, self._source) for signal in signals]
         lanes = {lane for signal in encoded for lane in signal.lanes}
-        earlier = {self._turns[lane] for lane in lanes if lane in self._turns}
+        turns = self._process.turns
+        earlier = {turns[lane] for lane in lanes if lane in turns}
         turn: asyncio.Future[set[str]] = asyncio.get_running_loop().create_future()
-        self._turns.update(dict.fromkeys(lanes, turn))
+        turns.update(dict.fromkeys(lanes, turn))
         unresolved: set[str] = set()
 
         def release(_: object = None) -> None:
             turn.set_result(unresolved.union(*(other.result() & lanes for other in earlier)))
             for lane in lanes:
-                if self._turns.get(lane) is turn:
-                    del self._turns[lane]
+                if turns.get(lane) is turn:
+                    del turns[lane]
 
         try:
             if earlier:
@@ -124,13 +133,13 @@ class AsyncSojourn(BaseClient):
                 asyncio.gather(*earlier).add_done_callback(release)
 
     async def execution(
-        self, journey: str, *, customer: Customer, instance: str | None = None, after: Receipt | None = None
+        self, journey: str, *, customer: Customer, instance: Key | None = None, after: Receipt | None = None
     ) -> Execution | None:
         """Returns a customer's latest execution of a journey, like `Sojourn.execution`."""
         return await self._run(self._execution(journey, customer, instance, after))
 
     async def why(
-        self, journey: str, *, customer: Customer, instance: str | None = None, after: Receipt | None = None
+        self, journey: str, *, customer: Customer, instance: Key | None = None, after: Receipt | None = None
     ) -> Explanation | None:
         """Explains what an execution is waiting for, like `Sojourn.why`."""
         return await self._run(self._why(journey, customer, instance, after))
@@ -145,9 +154,9 @@ class AsyncSojourn(BaseClient):
         where: str | None = None,
     ) -> AsyncIterator[Execution]:
         """Iterates over the matching executions, like `Sojourn.executions`."""
-        request, token = self._list_request(journey, stage, status, customer, where), ""
+        request, token = self._list_request(journey, stage, status, where), ""
         while True:
-            executions, token = await self._run(self._page(request, token))
+            executions, token = await self._run(self._page(request, customer, token))
             for execution in executions:
                 yield execution
             if not token:
@@ -186,8 +195,8 @@ class AsyncSojourn(BaseClient):
 
     async def close(self) -> None:
         """Closes the idle connections and threads."""
-        self._executor.shutdown(wait=False)
-        del self._executor
+        self._process.executor.shutdown(wait=False)
+        self._process.executor = ThreadPoolExecutor(MAX_CONCURRENT_REQUESTS, "sojourn")
         self._transport.close()
 
     async def __aenter__(self) -> Self:

@@ -1,13 +1,13 @@
 """The settings and queries that the blocking and asynchronous clients share."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
 
 from . import webhooks
 from ._credentials import FilePath, Token, variable
-from ._errors import RefusedError
+from ._errors import RefusedError, log
 from ._models import Execution, Explanation, Json, Receipt, Status
-from ._signal import Customer, identifiers, to_json
+from ._signal import Customer, Key, identifiers, to_json, to_text
 from ._transport import Steps, Transport
 from ._worker import Start, Worker
 
@@ -42,7 +42,7 @@ class BaseClient:
         Args:
             urls: The HTTP addresses of the nodes, in order of preference. The default is `SOJOURN_URL`, or else the local server.
             source: The name of your application. A signal is identified by its source and ID.
-            workspace: The default is `SOJOURN_WORKSPACE`, or else `default`.
+            workspace: The default is `SOJOURN_WORKSPACE`, or else the token's only workspace, or else `default`.
             token: The default is `SOJOURN_TOKEN`.
             token_file: A file with the token, which can be rotated while the client runs. The default is `SOJOURN_TOKEN_FILE`.
             ca_file: The authorities to trust instead of the system's. The default is `SOJOURN_CA`.
@@ -55,56 +55,66 @@ class BaseClient:
         if urls is None:
             urls = variable("SOJOURN_URL") or DEFAULT_URL
         self._source, self._timeout = source, timeout
-        self._workspace = workspace or variable("SOJOURN_WORKSPACE") or "default"
+        # An empty name lets the server choose the token's workspace.
+        self._workspace = workspace or variable("SOJOURN_WORKSPACE") or ""
         tls_files = ca_file, cert_file, key_file
         self._transport = Transport(urls.split(",") if isinstance(urls, str) else urls, Token(token, token_file), tls_files)
         self._workers: list[Worker] = []
 
     @property
     def workspace(self) -> str:
-        """The workspace that this client uses."""
-        return self._workspace
+        """The workspace that this client was given, or else `default`."""
+        return self._workspace or "default"
 
     def _add_worker(self, name: str, start: Start, capacity: int, lease: float) -> None:
         self._workers.append(Worker(self._transport, self._workspace, self._timeout, name, start, capacity, lease))
 
     def _request(self, operation: str, body: Mapping[str, Any]) -> Steps[Json]:
-        if self._workspace != "default" and not _names_workspace(body):
+        if self.workspace != "default" and not _names_workspace(body):
             raise ValueError("the body must name its workspace; for an operation on the cluster, use a client for `default`")
         return self._transport.request(operation, to_json(body), self._timeout, changes=True, repeatable=False)
 
     def _read(self, operation: str, body: Json) -> Steps[Json]:
         return self._transport.request(operation, to_json(body), self._timeout, changes=False, repeatable=True)
 
+    def _query(self, operation: str, customer: Customer | None, request: Callable[[Json], Json]) -> Steps[Json]:
+        """Reads from the server. `request` builds the body around the fields that select the customer."""
+        names = [] if customer is None else identifiers(customer)
+        if len(names) > 1:
+            try:
+                return (yield from self._read(operation, request({"identifiers": names})))
+            except RefusedError as error:
+                # Servers up to 0.3.0 refuse the field itself.
+                if error.fields.keys().isdisjoint({"identifiers", "execution.identifiers"}):
+                    raise
+                log.warning("this server finds a customer only by the first identifier, which may be someone else's; upgrade it")
+        return (yield from self._read(operation, request({"customer": names[0]} if names else {})))
+
     def _find(
-        self, operation: str, journey: str, customer: Customer, instance: str | None, after: Receipt | None
+        self, operation: str, journey: str, customer: Customer, instance: Key | None, after: Receipt | None
     ) -> Steps[Json | None]:
-        execution = {"workspace": self._workspace, "journey": journey, "customer": identifiers(customer)[0], "instance": instance}
+        key = None if instance is None else to_text(instance, "instance")
+        execution = {"workspace": self._workspace, "journey": journey, "instance": key}
         options = {"at_least": after.raw.get("position")} if after else None
         try:
-            return (yield from self._read(operation, {"execution": execution, "options": options}))
+            return (yield from self._query(operation, customer, lambda who: {"execution": execution | who, "options": options}))
         except RefusedError as error:
             if error.reason == "not_found" and "execution.journey" not in error.fields:
                 return None
             raise
 
     def _execution(
-        self, journey: str, customer: Customer, instance: str | None, after: Receipt | None
+        self, journey: str, customer: Customer, instance: Key | None, after: Receipt | None
     ) -> Steps[Execution | None]:
         found = yield from self._find("executions/get", journey, customer, instance, after)
         return Execution._parse(found["execution"]) if found else None
 
-    def _why(self, journey: str, customer: Customer, instance: str | None, after: Receipt | None) -> Steps[Explanation | None]:
+    def _why(self, journey: str, customer: Customer, instance: Key | None, after: Receipt | None) -> Steps[Explanation | None]:
         found = yield from self._find("executions/why", journey, customer, instance, after)
         return Explanation._parse(found) if found else None
 
     def _list_request(
-        self,
-        journey: str | None,
-        stage: str | None,
-        status: Status | Iterable[Status] | None,
-        customer: Customer | None,
-        where: str | None,
+        self, journey: str | None, stage: str | None, status: Status | Iterable[Status] | None, where: str | None
     ) -> Json:
         statuses = [status] if isinstance(status, str) else status or ()
         return {
@@ -112,9 +122,11 @@ class BaseClient:
             "journey": journey,
             "stage": stage,
             "statuses": [f"STATUS_{name.upper()}" for name in statuses],
-            "filter": {"where": where, "customers": None if customer is None else identifiers(customer)[:1]},
+            "filter": {"where": where},
         }
 
-    def _page(self, request: Json, token: str) -> Steps[tuple[list[Execution], str]]:
-        page = yield from self._read("executions/list", {**request, "page_token": token})
+    def _page(self, request: Json, customer: Customer | None, token: str) -> Steps[tuple[list[Execution], str]]:
+        page = yield from self._query("executions/list", customer, lambda who: {**request, **who, "page_token": token})
+        for warning in page.get("warnings", ()):
+            log.warning("%s", warning)
         return [Execution._parse(execution) for execution in page["executions"]], page["next_page_token"]

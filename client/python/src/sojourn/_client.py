@@ -11,7 +11,7 @@ from uuid import UUID
 from . import _sending
 from ._base import BaseClient
 from ._models import Call, Execution, Explanation, Receipt, Status
-from ._signal import Customer, Signal, encode_signal, new_id
+from ._signal import Customer, Key, Signal, encode_signal, new_id
 from ._transport import run
 from ._worker import in_thread, run_workers, stop_on_signals
 
@@ -58,7 +58,7 @@ class Sojourn(BaseClient):
         return run(_sending.send(self._transport, self._workspace, encoded, self._timeout))
 
     def execution(
-        self, journey: str, *, customer: Customer, instance: str | None = None, after: Receipt | None = None
+        self, journey: str, *, customer: Customer, instance: Key | None = None, after: Receipt | None = None
     ) -> Execution | None:
         """Returns a customer's latest execution of a journey, or `None` if there is none.
 
@@ -67,7 +67,7 @@ class Sojourn(BaseClient):
         return run(self._execution(journey, customer, instance, after))
 
     def why(
-        self, journey: str, *, customer: Customer, instance: str | None = None, after: Receipt | None = None
+        self, journey: str, *, customer: Customer, instance: Key | None = None, after: Receipt | None = None
     ) -> Explanation | None:
         """Explains what a customer's latest execution of a journey is waiting for, or returns `None` if there is none."""
         return run(self._why(journey, customer, instance, after))
@@ -82,9 +82,9 @@ class Sojourn(BaseClient):
         where: str | None = None,
     ) -> Iterator[Execution]:
         """Iterates over the matching executions, a page at a time. `where` is an expression such as `vars.amount > 1000`."""
-        request, token = self._list_request(journey, stage, status, customer, where), ""
+        request, token = self._list_request(journey, stage, status, where), ""
         while True:
-            executions, token = run(self._page(request, token))
+            executions, token = run(self._page(request, customer, token))
             yield from executions
             if not token:
                 return

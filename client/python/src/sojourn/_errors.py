@@ -1,8 +1,11 @@
-"""The exceptions that the SDK raises, and the one that a worker's handler raises."""
+"""The exceptions that the SDK and workers' handlers raise, and the logger for warnings."""
 
+import logging
 from collections.abc import Mapping, Sequence
 
 from ._models import Receipt
+
+log = logging.getLogger("sojourn")
 
 
 class SojournError(Exception):

@@ -7,7 +7,7 @@ one signal for each customer, and is retried to its end before the next one star
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from ._errors import BatchError, SojournError, UnavailableError, UnknownOutcomeError
+from ._errors import BatchError, SojournError, UnavailableError, UnknownOutcomeError, log
 from ._failure import Failure
 from ._models import Receipt
 from ._signal import EncodedSignal, to_json
@@ -113,6 +113,8 @@ def _deliver(transport: Transport, workspace: str, pending: list[_Entry], timeou
         again: list[tuple[_Entry, Failure]] = []
         for entry, outcome in zip(pending, outcomes, strict=True):
             if isinstance(outcome, Receipt):
+                if outcome.content_differs:
+                    log.warning("signal %r was ignored: an earlier signal with this ID had different content", entry.signal.id)
                 entry.result = outcome
                 continue
             entry.maybe_applied |= outcome.uncertain

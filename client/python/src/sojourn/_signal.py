@@ -6,11 +6,13 @@ from collections.abc import Mapping
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import UTC, date, datetime
 from decimal import Decimal
+from enum import Enum
 from typing import Any
 from uuid import UUID, uuid4
 
-Customer = Mapping[str, str | int | UUID | None]
-"""A customer's identifiers by name. The first is the customer key; any other is left out if it is `None`."""
+Key = str | int | UUID | Enum
+Customer = Mapping[str, Key | None]
+"""A customer's identifiers by name. The first is the customer key; any other is left out if it is `None` or blank."""
 
 
 def new_id() -> str:
@@ -49,7 +51,7 @@ def encode_signal(signal: Signal, default_source: str | None) -> EncodedSignal:
         raise ValueError("a signal needs a source; pass source= to the client or to the signal")
     if signal.time is not None and not isinstance(signal.time, datetime):
         raise TypeError(f"time must be a datetime, not {type(signal.time).__name__}")
-    signal_id, names = _text(signal.id, "id"), identifiers(signal.customer)
+    signal_id, names = to_text(signal.id, "id"), identifiers(signal.customer)
     fields = {
         "id": signal_id,
         "source": source,
@@ -69,11 +71,15 @@ def identifiers(customer: Customer) -> list[dict[str, str]]:
     if not customer:
         raise ValueError('customer needs an identifier, such as {"email": "ada@example.com"}')
     given = (item for position, item in enumerate(customer.items()) if position == 0 or item[1] is not None)
-    return [{"name": name, "value": _text(value, f"customer[{name!r}]")} for name, value in given]
+    first, *others = ({"name": name, "value": to_text(value, f"customer[{name!r}]")} for name, value in given)
+    return [first, *(other for other in others if other["value"].strip())]
 
 
-def _text(value: object, what: str) -> str:
+def to_text(value: object, what: str) -> str:
+    if isinstance(value, Enum):
+        value = value.value
     if isinstance(value, str):
+        value.encode()  # Raises for half a character. Replacing it, as in data, could make two keys equal.
         return value
     if isinstance(value, bool) or not isinstance(value, int | UUID):
         raise TypeError(f"{what} must be a str, int or UUID, not {type(value).__name__}")
@@ -81,7 +87,20 @@ def _text(value: object, what: str) -> str:
 
 
 def to_json(value: object) -> bytes:
-    return json.dumps(value, default=_convert, allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode()
+    encoder = json.JSONEncoder(default=_convert, allow_nan=False, ensure_ascii=False, separators=(",", ":"))
+    try:
+        text = encoder.encode(value)
+    except TypeError:
+        # The encoder does not call `default` for keys.
+        text = encoder.encode(_convert_keys(value))
+    # The round trip replaces each unpaired surrogate with U+FFFD.
+    return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode()
+
+
+def _convert_keys(value: object) -> object:
+    if isinstance(value, Mapping):
+        return {_convert(k) if isinstance(k, Enum | UUID | date) else k: _convert_keys(v) for k, v in value.items()}
+    return [_convert_keys(item) for item in value] if isinstance(value, list | tuple) else value
 
 
 def _convert(value: object) -> object:
@@ -96,6 +115,8 @@ def _convert(value: object) -> object:
             return int(value) if value.is_finite() and value == int(value) else float(value)
         case UUID():
             return str(value)
+        case Enum():
+            return value.value
         case Mapping():
             return dict(value)
     raise TypeError(f"cannot convert {type(value).__name__} to JSON")

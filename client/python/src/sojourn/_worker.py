@@ -3,7 +3,6 @@
 Both clients do this in threads, so that a handler that blocks the event loop does not lose its lease.
 """
 
-import logging
 import os
 import signal
 import socket
@@ -15,7 +14,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from ._errors import PermanentError, SojournError
+from ._errors import PermanentError, SojournError, log
 from ._failure import Failure
 from ._models import Call, Json
 from ._signal import to_json
@@ -32,8 +31,6 @@ MAX_CAPACITY = 1000
 MAX_LEASE_SECONDS = 86_400
 MAX_ERROR_CHARACTERS = 500
 FATAL = {"INVALID_ARGUMENT", "UNAUTHENTICATED", "PERMISSION_DENIED"}
-
-log = logging.getLogger("sojourn")
 
 
 def in_thread(function: Callable[..., T], *arguments: object) -> Future[T]:
@@ -175,4 +172,4 @@ class Worker:
 
 
 def _failed(message: str, final: bool) -> Json:
-    return {"failed": {"error": message[:MAX_ERROR_CHARACTERS].encode(errors="replace").decode(), "final": final}}
+    return {"failed": {"error": message[:MAX_ERROR_CHARACTERS], "final": final}}
