@@ -243,6 +243,11 @@ install_sdk_tools() {
     has openssl || apt_install openssl
 }
 
+install_recipe_tools() {
+    install_console
+    has grpcurl || conda_install grpcurl 1.9.3
+}
+
 install_browser_tools() {
     install_test_tools
     [ -n "${CHROMIUM:-}" ] || has chromium-headless-shell || apt_install chromium-headless-shell

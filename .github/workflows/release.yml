@@ -53,27 +53,49 @@ jobs:
           sudo systemctl stop sojourn
       - uses: actions/upload-artifact@v4
         with:
-          name: ${{ matrix.target }}
+          name: release-${{ matrix.target }}
           path: |
             ${{ env.PACKAGE }}.tar.gz
             sojourn_*.deb
           if-no-files-found: error
 
+  sdks:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - uses: actions/setup-python@v5
+        with:
+          python-version: "3.11"
+      - run: python -m pip wheel ./client/python
+      - run: npm install && npm pack --pack-destination ../..
+        working-directory: client/typescript
+      - name: Check that the tag matches the versions
+        run: ls "sojourn_client-${GITHUB_REF_NAME#v}-py3-none-any.whl" "sojourn-client-${GITHUB_REF_NAME#v}.tgz"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release-sdks
+          path: |
+            sojourn_client-*.whl
+            sojourn-client-*.tgz
+
   draft:
-    needs: [checks, build]
+    needs: [checks, build, sdks]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
     steps:
       - uses: actions/download-artifact@v4
         with:
-          pattern: "*-linux-gnu"
+          pattern: release-*
           merge-multiple: true
       - name: Create a draft release
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
         run: |
-          sha256sum -- *.tar.gz *.deb > SHA256SUMS
+          sha256sum -- *.tar.gz *.deb *.whl *.tgz > SHA256SUMS
           notes="Read the [upgrade notes]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/docs/upgrading.md) before you upgrade."
-          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" --notes "$notes" ./*.tar.gz ./*.deb SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" --notes "$notes" ./*.tar.gz ./*.deb ./*.whl ./*.tgz SHA256SUMS
