@@ -172,7 +172,7 @@ describe("the builder", () => {
       await user.click(user.button("Canvas"));
       await row(page, "applied", 2).locator('[title*="wen"]').waitFor();
       await user.click(user.button("1 problem"));
-      await user.click(user.button(/^Line 38 wen /));
+      await user.click(user.button(/^Line 39 wen /));
       await text(page).getByText("wen").waitFor();
       await page.keyboard.press("Control+s");
       await user.sees(/Draft saved at/);
@@ -218,7 +218,11 @@ describe("the builder", () => {
     await user.click(dialog.getByRole("button", { name: "Duplicate" }));
     await user.sees(/Draft saved at/);
     const { draft } = await api.journeys.getDraft({ workspace: "restore", journey: "loan_2" });
-    expect(difference(colour, draft?.text ?? "").come).toEqual(["journey: loan_2", "title: Loan"]);
+    expect(difference(colour, draft?.text ?? "").come).toEqual([
+      "journey: loan_2",
+      "title: Loan",
+      `        where: signal.data.journey == "loan_2"`,
+    ]);
     expect(await live("restore")).toBe(colour);
   });
 
