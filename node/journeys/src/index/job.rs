@@ -15,6 +15,8 @@ use std::time::{Duration, Instant};
 const ROUND: Duration = Duration::from_secs(1);
 /// How long a round spends on changes while signals keep arriving.
 const BUSY_ROUND: Duration = Duration::from_millis(20);
+/// It then leaves them for this many times as long, because a single batch can take more than its share.
+const REST: u32 = 49;
 /// Signals have subsided once the backlog is this many times a round's changes, as it is after an import.
 const SUBSIDED: usize = 1_000;
 
@@ -24,6 +26,7 @@ struct Indexer {
     max_bytes: u64,
     /// The number of shards whose first pass has finished, and the size of all indexes, as of the last round.
     status: Mutex<(u64, u64)>,
+    rests_until: Mutex<Instant>,
 }
 
 pub(crate) fn register(registry: &mut Registry<'_>) {
@@ -31,6 +34,7 @@ pub(crate) fn register(registry: &mut Registry<'_>) {
         api: registry.api.clone(),
         max_bytes: registry.config.reports.memory_bytes(),
         status: Mutex::default(),
+        rests_until: Mutex::new(Instant::now()),
     });
     registry.add_job(Job::restartable("indexes", &indexer, run));
     registry.add_metrics(move |scrape| {
@@ -77,17 +81,17 @@ impl Indexer {
             return Ok(());
         }
         let (start, is_busy) = (Instant::now(), stale < changed * SUBSIDED);
+        let is_rested = start >= *self.rests_until.lock();
         let has_time = |is_built: bool| {
-            let allowed = if is_built && is_busy {
-                BUSY_ROUND
-            } else {
-                ROUND
-            };
-            start.elapsed() < allowed && !self.api.closing.is_cancelled()
+            let may_reread = !is_busy || (is_rested && start.elapsed() < BUSY_ROUND);
+            (may_reread || !is_built) && start.elapsed() < ROUND && !self.api.closing.is_cancelled()
         };
         background::run(|| {
             for (shard, indexes) in &behind {
                 advance(shard, indexes, has_time);
+            }
+            if is_busy && is_rested {
+                *self.rests_until.lock() = start + start.elapsed() * REST;
             }
         })
     }
