@@ -108,6 +108,9 @@ impl PathCache {
     /// Drops a table, and remembers not to load it again soon.
     pub(super) fn refuse(&self, table: &Arc<Table>, failure: Option<Failure>) {
         self.remove(table);
+        if failure.is_none() {
+            self.stop_adding_extras(table);
+        }
         let mut refusals = self.refusals.lock();
         refusals.retain(|other| other.key != table.key || other.needs != table.needs);
         refusals.push(Refusal {
@@ -123,6 +126,14 @@ impl PathCache {
         let mut all = self.tables.lock();
         self.without_extras.lock().insert(workspace.to_owned());
         all.retain(|(_, table)| table.key.workspace != workspace || !table.has_extras);
+    }
+
+    /// Notes that a table did not fit. Reloading it with extra columns would only fail again, or evict another workspace's.
+    fn stop_adding_extras(&self, table: &Table) {
+        if table.has_extras {
+            let workspace = table.key.workspace.clone();
+            self.without_extras.lock().insert(workspace);
+        }
     }
 
     /// Drops the tables that a loaded one makes unnecessary.
@@ -176,7 +187,7 @@ impl PathCache {
         }
         for at in (1..all.len()).rev() {
             if is_full(&all) && !all[at].1.is_refreshing() {
-                all.remove(at);
+                self.stop_adding_extras(&all.remove(at).1);
             }
         }
     }

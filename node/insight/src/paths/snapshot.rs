@@ -77,10 +77,12 @@ impl Snapshot {
         }
     }
 
-    /// Returns a snapshot of the same events with more columns. The reports so far still hold.
-    pub fn widened(&self, log: Log) -> Snapshot {
-        Snapshot {
-            reports: Recent(Mutex::new(self.reports.0.lock().clone())),
+    /// Returns a constructor for a snapshot of the same events with more columns. It keeps only the reports, which still
+    /// hold, so that this log and its views can be freed first.
+    pub fn widener(&self) -> impl FnOnce(Log) -> Snapshot + use<> {
+        let reports = Recent(Mutex::new(self.reports.0.lock().clone()));
+        move |log| Snapshot {
+            reports,
             ..Snapshot::new(log)
         }
     }

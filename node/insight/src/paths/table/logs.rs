@@ -97,10 +97,10 @@ impl Logs {
         };
         let is_same = |built: &mut Built| built.wanted.source == wanted.source;
         let old = self.0.lock().extract_if(.., is_same).next();
-        let narrower = old
+        let widen = old
             .as_ref()
             .filter(|old| old.changed.is_empty())
-            .map(|old| old.snapshot.clone());
+            .map(|old| old.snapshot.widener());
         let old = old.filter(|old| {
             let is_usable =
                 old.wanted.columns.is_superset(&wanted.columns) && old.renames == renames;
@@ -127,8 +127,8 @@ impl Logs {
                 log.build()
             }
         };
-        let snapshot = Arc::new(match narrower {
-            Some(narrower) => narrower.widened(log),
+        let snapshot = Arc::new(match widen {
+            Some(widen) => widen(log),
             None => Snapshot::new(log),
         });
         let mut all = self.0.lock();
