@@ -1,29 +1,23 @@
-//! Where the binary is: built once per test process, so that what is tested is what is in the work tree.
-//! `SOJOURN_BIN` names another one.
+//! Builds `sojourn` once per test process, so that tests run the working tree's code. `SOJOURN_BIN` overrides this.
 
 use anyhow::{Context, Result, anyhow, bail};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
-/// The root of the workspace.
 pub fn workspace() -> &'static Path {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     here.parent().unwrap_or(here)
 }
 
-/// The binary `sojourn`.
-///
-/// # Errors
-/// When it cannot be built; the compiler's words are on the standard error.
+/// Returns the path of the `sojourn` binary. If the build fails, the compiler's output is on stderr.
 pub fn sojourn() -> Result<&'static Path> {
     static BUILT: OnceLock<Result<PathBuf, String>> = OnceLock::new();
     let built = BUILT.get_or_init(|| find().map_err(|e| format!("{e:#}")));
     built.as_deref().map_err(|why| anyhow!("{why}"))
 }
 
-// The tests of all packages run this one file while they last. If it is built again meanwhile, servers that are started
-// later, or again, are another program.
+// The tests of all packages share this file. If it is rebuilt during a run, servers that start later use the new build.
 fn find() -> Result<PathBuf> {
     if let Some(named) = std::env::var_os("SOJOURN_BIN") {
         let named = PathBuf::from(named);
@@ -40,15 +34,15 @@ fn find() -> Result<PathBuf> {
         .args(["--message-format", "json-render-diagnostics"])
         .stderr(Stdio::inherit());
     if cfg!(debug_assertions) {
-        // The features of `cargo test --workspace`, which has built all of this then: with those of one package, cargo compiles
-        // most crates a second time. Those of dev-dependencies count only where something is built that may need them.
+        // Match the features of `cargo test --workspace`, or Cargo would recompile most crates. `--examples` brings in the
+        // features of dev-dependencies.
         command.args(["--workspace", "--examples"]);
     } else {
-        // what is measured is the binary alone, as it is shipped
+        // Benchmarks use the binary as it is shipped.
         command.args(["-p", "sojourn-node", "--release"]);
     }
-    // what cargo tells a program of its package is not for the cargo below: build scripts that look at it (ring's) would run
-    // again, and with them all that needs ring, at every change between this build and one of a shell
+    // Build scripts such as ring's watch these variables. Inheriting them would cause a rebuild whenever this build alternates
+    // with one from a shell.
     for (name, _) in std::env::vars_os() {
         let name = name.to_string_lossy();
         if name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_") {

@@ -1,6 +1,6 @@
-//! A chaos run on real processes: a cluster under load, faults ([`nemesis`]) by a schedule drawn from a seed ([`plan`]),
-//! clients that record what they do ([`clients`]); then everything is repaired and must work again, and what was recorded is
-//! held against the promises ([`crate::invariants::history`]). What came of it is a [`report`].
+//! A chaos run on real processes. The [`nemesis`] injects faults from a seeded [`plan`], while [`clients`] record their calls.
+//! Once the faults are repaired, the cluster must recover, and the history must satisfy [`crate::invariants::history`]. The
+//! result is a [`report`].
 
 pub mod clients;
 mod finals;
@@ -28,58 +28,49 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use watch::Watch;
 
-/// How long the clients go on after the end of the faults.
+/// How long the clients continue after the faults have ended.
 const CALM: Duration = Duration::from_secs(8);
-/// How long what is owed may take to be settled, and timers to fire, when all is whole; clocks may have been ahead.
+/// The timeout for pending actions and timers after recovery. It allows for clocks that were ahead.
 const SETTLED: Duration = Duration::from_secs(120);
 
-/// What is done.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// Decides the steps.
+    /// Determines the schedule of faults.
     pub seed: u64,
     /// How long faults are injected.
     pub duration: Duration,
-    /// How many nodes there are.
     pub nodes: usize,
-    /// How many shards: a power of two.
+    /// Must be a power of two.
     pub shards: u16,
-    /// How many clients.
     pub clients: usize,
-    /// What they do.
     pub load: Load,
-    /// What may be done to the nodes; what this machine cannot do is left out.
+    /// The kinds of fault to inject.
     pub kinds: Vec<Kind>,
-    /// Whether decisions that are ignored in calm times are a finding: a debug build on a loaded machine loses owners by
-    /// itself.
+    /// Whether a decision that is ignored after the faults is a violation. A debug build on a busy machine can lose owners
+    /// without any fault.
     pub strict: bool,
-    /// Whether it says on stderr what is done.
+    /// Whether to log each step to stderr.
     pub verbose: bool,
 }
 
-/// What came of it.
 #[derive(Debug)]
 pub struct Outcome {
-    /// What was done.
     pub injected: Vec<Injected>,
-    /// What was seen besides the promises.
+    /// Problems that were found outside the invariant checkers.
     pub findings: Vec<Finding>,
-    /// The promises about safety.
     pub safety: Vec<Checked>,
-    /// The promises about liveness.
     pub liveness: Vec<Checked>,
-    /// What the clients did.
     pub history: History,
-    /// Decisions that owners were too late for, during the faults, over all processes.
+    /// The number of decisions by deposed owners that were ignored, over all processes.
     pub ignored: u64,
-    /// How long it took until all was whole after the last step.
+    /// How long the cluster took to recover after the last step.
     pub healed: Option<Duration>,
-    /// Where the nodes' folders were left, if something was broken.
+    /// The nodes' directories, which are kept if there was a violation.
     pub evidence: Vec<PathBuf>,
 }
 
 impl Outcome {
-    /// What is worst in it; `None`: nothing is broken.
+    /// The most serious kind of violation, if there was any.
     pub fn worst(&self) -> Option<About> {
         let broken = |checked: &[Checked]| checked.iter().any(|c| !c.broken.is_empty());
         let safety = broken(&self.safety).then_some(About::Safety);
@@ -89,19 +80,16 @@ impl Outcome {
     }
 }
 
-/// Runs it.
-///
-/// # Errors
-/// When it cannot be begun, or its own doing fails: nothing is known about the promises then.
+/// Runs the plan. An error means that the harness failed, and says nothing about the invariants.
 pub async fn run(plan: &Plan) -> Result<Outcome> {
     let mut setup = Setup {
         shards: plan.shards,
         faults: true,
         ..Setup::default()
     };
-    // short runs have checkpoints and purged logs, too
+    // Even a short run should include checkpoints and log purges.
     setup = setup.env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "5");
-    // why a change of members goes on or waits is logged there; the last value counts
+    // These modules log why a membership change proceeds or waits. This overrides the default filter.
     let log = "warn,openraft=error,sojourn_node::membership=debug,sojourn_engine::catalog=debug";
     setup = setup.env("SOJOURN_LOG", log);
     let cluster = Cluster::with_links(plan.nodes, setup).await?;
@@ -131,7 +119,7 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
         if let Err(error) = nemesis.step(&step).await {
             let text = brief(&error);
             nemesis.finds(about(&text), text);
-            // what comes after would only be more of the same
+            // Later steps would only repeat this failure.
             break;
         }
     }
@@ -141,7 +129,7 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
     check_recovery(plan, nemesis, clients, &hook).await
 }
 
-/// What a failed step is about: that replicas differ, or that something is not there in time.
+/// Classifies a failed step: diverged replicas violate safety, and anything else violates liveness.
 fn about(error: &str) -> About {
     if error.contains(" differ: ") {
         About::Safety
@@ -155,7 +143,7 @@ async fn prepare(client: &Client, hook: &Hook) -> Result<()> {
         name: "hook".into(),
         url: hook.url().into(),
         timeout_ms: 2_000,
-        // whatever happens, it is tried until it is done
+        // Enough attempts to outlast any fault.
         attempts: 100,
         backoff_first_ms: 100,
         backoff_max_ms: 2_000,
@@ -173,7 +161,7 @@ async fn prepare(client: &Client, hook: &Hook) -> Result<()> {
     Ok(())
 }
 
-/// The second half: everything is repaired and must work, and then what is there is read.
+/// Waits for the cluster to recover, reads its final state and checks the invariants.
 async fn check_recovery(
     plan: &Plan,
     mut nemesis: Nemesis,
@@ -200,7 +188,7 @@ async fn check_recovery(
         );
     }
     let before = clients.answered();
-    // so long they go on, in any case
+    // The clients run for at least this long without faults.
     tokio::time::sleep(CALM).await;
     let answered = until("the clients are answered", PATIENT, async || {
         Ok((clients.answered() >= before + 20).then_some(()))
@@ -291,8 +279,7 @@ async fn check_recovery(
     Ok(outcome)
 }
 
-/// Waits until every shard is owned by the node that should, which takes its time after much has moved; if it does not
-/// come to that, no promise is broken.
+/// Waits until every shard has its preferred owner. That can be slow after many moves, so a timeout is not a violation.
 async fn at_home(nemesis: &Nemesis) {
     let wait = until("all shards are at home", PATIENT * 2, async || {
         let Ok(status) = nemesis.cluster.view().await else {
@@ -304,6 +291,5 @@ async fn at_home(nemesis: &Nemesis) {
             .all(|s| s.layout.first() == Some(&s.owner));
         Ok(at_home.then_some(()))
     });
-    // see above
     let _ = wait.await;
 }

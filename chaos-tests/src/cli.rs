@@ -1,4 +1,4 @@
-//! The command line against a server or a cluster, as a person or a script uses it.
+//! Runs the CLI against a server or a cluster.
 
 use crate::binary;
 use anyhow::{Context, Result};
@@ -13,7 +13,7 @@ pub struct Cli {
 }
 
 impl Cli {
-    /// Against one address, or several with commas between.
+    /// Takes a comma-separated list of addresses.
     pub fn of(servers: impl Into<String>) -> Cli {
         Cli {
             servers: servers.into(),
@@ -21,7 +21,7 @@ impl Cli {
         }
     }
 
-    /// The same, authenticated with a token.
+    /// Authenticates every command with a token.
     pub fn with_token(self, token: String) -> Cli {
         Cli {
             token: Some(token),
@@ -29,10 +29,7 @@ impl Cli {
         }
     }
 
-    /// A command, not started yet. Its folder is the root of the workspace.
-    ///
-    /// # Errors
-    /// When the binary cannot be built.
+    /// Builds a command that runs in the workspace's root directory.
     pub fn command<I: AsRef<OsStr>>(&self, args: impl IntoIterator<Item = I>) -> Result<Command> {
         let mut command = Command::new(binary::sojourn()?);
         command
@@ -44,18 +41,12 @@ impl Cli {
         Ok(command)
     }
 
-    /// Runs a command to its end without blocking the caller's other tasks.
-    ///
-    /// # Errors
-    /// When it cannot be started.
+    /// Runs a command to completion without blocking other tasks.
     pub async fn run<I: AsRef<OsStr>>(&self, args: impl IntoIterator<Item = I>) -> Result<Output> {
         output(self.command(args)?).await
     }
 
-    /// Runs a command that must end with `code`; answers all that it wrote.
-    ///
-    /// # Errors
-    /// When it ends otherwise.
+    /// Runs a command, and fails unless it exits with `code`. Returns its stdout followed by its stderr.
     pub async fn ends(&self, code: i32, args: &[&str]) -> Result<String> {
         let output = self.run(args).await?;
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
@@ -67,27 +58,18 @@ impl Cli {
         Ok(text)
     }
 
-    /// Runs a command with `--json`.
-    ///
-    /// # Errors
-    /// When it writes none.
+    /// Runs a command with `--json`, and parses its output.
     pub async fn json(&self, args: &[&str]) -> Result<serde_json::Value> {
         json(&self.run(args.iter().chain(&["--json"])).await?)
     }
 }
 
-/// Runs a command to its end without blocking the caller's other tasks.
-///
-/// # Errors
-/// When it cannot be started.
+/// Runs a command to completion without blocking other tasks.
 pub async fn output(mut command: Command) -> Result<Output> {
     Ok(tokio::task::spawn_blocking(move || command.output()).await??)
 }
 
-/// What a command wrote for programs.
-///
-/// # Errors
-/// When that is no JSON, with all that it wrote.
+/// Parses a command's stdout as JSON. The error includes all of its output.
 pub fn json(output: &Output) -> Result<serde_json::Value> {
     serde_json::from_slice(&output.stdout).with_context(|| {
         format!(

@@ -1,8 +1,7 @@
-//! A cluster of real processes: nodes are added, killed, stopped, paused, robbed of their disks and cut off, and it is
-//! asked, by the public services, whether it is whole and whether its replicas are equal.
+//! A cluster of real processes. Tests can add, kill, stop, pause, wipe and partition nodes, and use the public API to check that
+//! the cluster is healthy and its replicas agree.
 //!
-//! A node is named by its *place*, the order in which it was added; its id is what the cluster gave it, and changes when
-//! its disk is lost.
+//! A node's *place* is its index in the order of creation. Its ID is assigned by the cluster, and changes if it loses its disk.
 
 mod chaos;
 
@@ -21,16 +20,15 @@ use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 use tonic::transport::{Channel, Endpoint};
 
-/// How long the cluster may take until it is whole after whatever a story did: debug builds on two loaded cores.
+/// The timeout for a cluster to become healthy. It allows for debug builds on two busy cores.
 pub const WHOLE: Duration = Duration::from_secs(120);
-/// How long a node may take to hand over what it owns and to stop.
+/// The timeout for a node to hand over its shards and exit.
 pub const LEAVE: Duration = Duration::from_secs(60);
-/// How long one question about the cluster may take.
+/// The timeout of one request to the cluster service.
 const ASK: Duration = Duration::from_secs(5);
-/// How long one verification may take.
+/// The timeout of one comparison of replicas.
 const VERIFY: Duration = Duration::from_secs(30);
 
-/// The nodes of a cluster.
 pub struct Cluster {
     setup: Setup,
     nodes: Vec<Server>,
@@ -38,26 +36,17 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Starts so many nodes; answers when each holds its part.
-    ///
-    /// # Errors
-    /// When one does not start, or they do not share the shards in time.
+    /// Starts `count` nodes, and waits until the shards are distributed among them.
     pub async fn start(count: usize, setup: Setup) -> Result<Cluster> {
         Cluster::begin(count, setup, None).await
     }
 
-    /// The same, with links that can be cut.
-    ///
-    /// # Errors
-    /// As [`Cluster::start`].
+    /// Like [`Cluster::start`], but with network links that can be cut.
     pub async fn with_links(count: usize, setup: Setup) -> Result<Cluster> {
         Cluster::begin(count, setup, Some(Links::new())).await
     }
 
     /// Grows a running server into a cluster of `count` nodes.
-    ///
-    /// # Errors
-    /// As [`Cluster::start`].
     pub async fn grow(first: Server, count: usize, setup: Setup) -> Result<Cluster> {
         let mut cluster = Cluster {
             setup,
@@ -92,7 +81,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Starts a new node's process; the first begins the cluster, and is waited for.
+    /// Launches a new node. Only the first, which creates the cluster, is awaited.
     async fn launch(&mut self) -> Result<usize> {
         let place = self.nodes.len();
         let mut setup = self.setup.clone();
@@ -111,7 +100,7 @@ impl Cluster {
         Ok(place)
     }
 
-    /// Waits until a node whose process runs is ready.
+    /// Waits until a launched node is ready.
     async fn started(&mut self, place: usize) -> Result<()> {
         let node = &mut self.nodes[place];
         let started = async {
@@ -119,7 +108,7 @@ impl Cluster {
             node.ready().await
         };
         let started = started.await;
-        // why it does not come up the others may know
+        // The other nodes' logs may explain why it did not start.
         started.with_context(|| format!("place {place}; the output of all nodes:{}", self.stderr()))
     }
 
@@ -129,69 +118,52 @@ impl Cluster {
         }
     }
 
-    /// Adds a node; answers its place when it is ready. What it is to hold comes to it later: see [`Cluster::whole`].
-    ///
-    /// # Errors
-    /// When it does not join.
+    /// Adds a node, and returns its index once it is ready. Use [`Cluster::whole`] to wait for its replicas too.
     pub async fn add(&mut self) -> Result<usize> {
         let place = self.launch().await?;
         self.started(place).await?;
         Ok(place)
     }
 
-    /// How many nodes there ever were.
+    /// The number of nodes, including stopped and removed ones.
     pub fn places(&self) -> usize {
         self.nodes.len()
     }
 
-    /// The places of the nodes whose processes run.
+    /// The indexes of the running nodes.
     pub fn running(&self) -> Vec<usize> {
         (0..self.nodes.len())
             .filter(|p| self.nodes[*p].runs())
             .collect()
     }
 
-    /// A node's process.
     pub fn node(&self, place: usize) -> &Server {
         &self.nodes[place]
     }
 
-    /// A node's id.
     pub fn id(&self, place: usize) -> u64 {
         self.nodes[place].node()
     }
 
-    /// The place of the node with this id.
-    ///
-    /// # Errors
-    /// When there is none.
+    /// The index of the node with this ID.
     pub fn place_of(&self, id: u64) -> Result<usize> {
         let place = self.nodes.iter().position(|n| n.node() == id);
         place.with_context(|| format!("no process is node {id}"))
     }
 
-    /// The links between the nodes.
-    ///
-    /// # Errors
-    /// When the cluster was started without.
+    /// Fails unless the cluster was started by [`Cluster::with_links`].
     pub fn links(&self) -> Result<&Links> {
         self.links
             .as_ref()
             .context("the cluster was started without links that can be cut")
     }
 
-    /// kill -9.
-    ///
-    /// # Errors
-    /// When it does not run.
+    /// Kills a node with SIGKILL.
     pub fn kill(&mut self, place: usize) -> Result<()> {
         self.nodes[place].kill()
     }
 
-    /// SIGTERM, and waits until it has ended.
-    ///
-    /// # Errors
-    /// When it has not in time, or did not end well.
+    /// Sends SIGTERM, and fails unless the node exits successfully in time.
     pub async fn stop(&mut self, place: usize) -> Result<ExitStatus> {
         let node = &mut self.nodes[place];
         node.terminate()?;
@@ -205,10 +177,7 @@ impl Cluster {
         Ok(status)
     }
 
-    /// Starts a node again, on the same data and ports; answers when it is ready.
-    ///
-    /// # Errors
-    /// When it does not come back.
+    /// Restarts a node with the same data and ports, and waits until it is ready.
     pub async fn again(&mut self, place: usize) -> Result<()> {
         self.nodes[place].launch()?;
         self.linked(place);
@@ -220,10 +189,7 @@ impl Cluster {
         self.nodes[place].set_binary(binary.map(Path::to_owned));
     }
 
-    /// Waits until a node that was removed has noticed it and ended.
-    ///
-    /// # Errors
-    /// When it goes on, or does not say why it ends.
+    /// Waits until a removed node exits, and checks that it gives the reason.
     pub async fn gone(&mut self, place: usize) -> Result<()> {
         let node = &mut self.nodes[place];
         let status = node.ended(LEAVE).await?;
@@ -236,10 +202,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Starts a node that must not come back, and waits until it has ended by itself. Returns its standard error.
-    ///
-    /// # Errors
-    /// When it goes on, or ends as if nothing were wrong.
+    /// Launches a node that must refuse to start, and returns its stderr. Fails unless it exits with an error.
     pub async fn comes_back_not(&mut self, place: usize) -> Result<String> {
         let node = &mut self.nodes[place];
         node.launch()?;
@@ -252,16 +215,13 @@ impl Cluster {
         Ok(node.stderr())
     }
 
-    /// Takes the disk of a node that does not run. Started again, it joins.
-    ///
-    /// # Errors
-    /// When it runs.
+    /// Wipes a stopped node's data. At its next start, it joins as a new node.
     pub fn lose_disk(&mut self, place: usize) -> Result<()> {
         let seeds = self.seeds_for_nodes();
         self.nodes[place].lose_disk(seeds)
     }
 
-    /// The peer addresses of the nodes that run, as the others know them.
+    /// The advertised peer addresses of the running nodes.
     fn seeds_for_nodes(&self) -> Vec<String> {
         let running = self
             .nodes
@@ -278,7 +238,7 @@ impl Cluster {
             .collect()
     }
 
-    /// The addresses of the nodes that run, for clients: with commas between.
+    /// The client addresses of the running nodes, separated by commas.
     pub fn seeds(&self) -> String {
         let urls: Vec<String> = self
             .nodes
@@ -289,25 +249,19 @@ impl Cluster {
         urls.join(",")
     }
 
-    /// A client that begins with all nodes that run, and waits for an answer as long as [`Server::client`]'s.
-    ///
-    /// # Errors
-    /// Never for addresses that servers printed.
+    /// A client of all running nodes, with the same deadline as [`Server::client`].
     pub fn client(&self) -> Result<Client> {
         Ok(Client::builder(self.seeds())
             .deadline(Duration::from_secs(20))
             .connect_lazy()?)
     }
 
-    /// The CLI against all nodes that run.
+    /// A CLI that connects to the running nodes.
     pub fn commands(&self) -> Cli {
         Cli::of(self.seeds())
     }
 
-    /// How many receipts the nodes that run have given since they started.
-    ///
-    /// # Errors
-    /// When one does not answer.
+    /// How many receipts the running nodes have issued since they started.
     pub async fn receipts(&self) -> Result<u64> {
         let mut sum = 0;
         for node in self.nodes.iter().filter(|n| n.runs()) {
@@ -316,26 +270,17 @@ impl Cluster {
         Ok(sum)
     }
 
-    /// The service of one node, itself asked and no other.
-    ///
-    /// # Errors
-    /// Never for an address that a server printed.
+    /// A client of one node's cluster service, without failover.
     pub fn service(&self, place: usize) -> Result<ClusterClient<Channel>> {
         service(&self.nodes[place].url())
     }
 
-    /// How one node sees the cluster.
-    ///
-    /// # Errors
-    /// When it does not answer in time.
+    /// The cluster's status according to one node.
     pub async fn status(&self, place: usize) -> Result<wire::ClusterStatus> {
         status(&mut self.service(place)?).await
     }
 
-    /// How the cluster is, as the first node sees it that answers.
-    ///
-    /// # Errors
-    /// When none does.
+    /// The cluster's status according to the first node that responds.
     pub async fn view(&self) -> Result<wire::ClusterStatus> {
         let mut last = anyhow::anyhow!("no node runs");
         for place in self.running() {
@@ -347,11 +292,9 @@ impl Cluster {
         Err(last)
     }
 
-    /// Waits until every node that runs says that the cluster is whole: `active` nodes are, each reachable and with its
-    /// part, every shard has the voters of the layout and an owner, and no change is under way. Gives the last answer.
-    ///
-    /// # Errors
-    /// When it is not in time, with what is missing.
+    /// Waits until every running node reports a healthy cluster, and returns the last status. Exactly `active` nodes must be
+    /// active, reachable and hold replicas, every shard must have an owner and its planned voters, and no change may be in
+    /// progress.
     pub async fn whole(&self, active: usize) -> Result<wire::ClusterStatus> {
         let mut lacks = String::new();
         let asked = until("the cluster is whole", WHOLE, async || {
@@ -377,10 +320,8 @@ impl Cluster {
             .with_context(|| format!("{lacks}{}", self.stderr()))
     }
 
-    /// Has every replica of every shard hash its state at the same position, until all were heard.
-    ///
-    /// # Errors
-    /// When two differ, at once; when not all are heard in time.
+    /// Compares the state hashes of each shard's replicas at the same log position. Retries until all replicas respond, but fails
+    /// immediately if two differ.
     pub async fn verify(&self) -> Result<wire::VerifyResponse> {
         let deadline = Instant::now() + WHOLE;
         loop {
@@ -418,10 +359,7 @@ impl Cluster {
         }
     }
 
-    /// The places of the owners, by shard; `None`: no owner is known.
-    ///
-    /// # Errors
-    /// When no node answers.
+    /// The index of each shard's owner, if it has one.
     pub async fn owners(&self) -> Result<Vec<Option<usize>>> {
         let status = self.view().await?;
         Ok(status
@@ -431,10 +369,7 @@ impl Cluster {
             .collect())
     }
 
-    /// The place of the node that owns most shards.
-    ///
-    /// # Errors
-    /// When no node owns any.
+    /// The index of the node that owns the most shards.
     pub async fn busiest(&self) -> Result<usize> {
         let owners = self.owners().await?;
         let owns = |place: &usize| owners.iter().filter(|o| **o == Some(*place)).count();
@@ -444,10 +379,7 @@ impl Cluster {
             .context("no node runs")
     }
 
-    /// Begins a change; when one is under way, after that.
-    ///
-    /// # Errors
-    /// When it is refused.
+    /// Starts a membership change, after waiting for any that is in progress.
     pub async fn apply(&self, wishes: Vec<wire::Wish>) -> Result<wire::Change> {
         let request = wire::ApplyRequest {
             wishes,
@@ -464,14 +396,14 @@ impl Cluster {
                 Err(status)
                     if status.code() == tonic::Code::Unavailable
                         || status.message().contains("is in progress")
-                        // one that has just joined is known before it answers
+                        // A node that has just joined is listed before it can respond.
                         || status.message().contains("this node is starting") =>
                 {
                     let change = self.view().await.ok().and_then(|s| s.change);
                     last = format!("{}; the change is {change:?}", status.message());
                     Ok(None)
                 }
-                // it may have begun all the same: then it is the one under way
+                // The change may have started despite the timeout.
                 Err(status) if status.code() == tonic::Code::DeadlineExceeded => {
                     last = status.message().to_owned();
                     let change = self.view().await.ok().and_then(|s| s.change);
@@ -486,10 +418,7 @@ impl Cluster {
             .with_context(|| format!("{last}{}", self.stderr()))
     }
 
-    /// Waits until a change has been carried out. One without an id had nothing to do.
-    ///
-    /// # Errors
-    /// When it was cancelled, or takes too long.
+    /// Waits until a change has finished, and fails if it is cancelled. A change without an ID had nothing to do.
     pub async fn done(&self, change: &wire::Change) -> Result<()> {
         if change.id.is_empty() {
             return Ok(());
@@ -499,7 +428,7 @@ impl Cluster {
             let Ok(status) = self.view().await else {
                 return Ok(None);
             };
-            // another one comes only after it
+            // Changes run one at a time, so a different ID means that ours has ended.
             let now = status.change.filter(|c| c.id == change.id);
             let ended = match now.as_ref().map(wire::Change::state) {
                 None | Some(wire::ChangeState::Done) => Some(()),
@@ -524,25 +453,19 @@ impl Cluster {
         Err(error.context(format!("change {last:?}{stuck}{}", self.stderr())))
     }
 
-    /// Has a node give everything away, and waits until it has.
-    ///
-    /// # Errors
-    /// As [`Cluster::apply`] and [`Cluster::done`].
+    /// Drains a node, and waits for the change to finish.
     pub async fn drain(&self, place: usize) -> Result<()> {
         let change = self.apply(vec![drain(self.id(place))]).await?;
         self.done(&change).await
     }
 
-    /// Has a node leave forever, and waits until it has.
-    ///
-    /// # Errors
-    /// As [`Cluster::apply`] and [`Cluster::done`].
+    /// Removes a node, and waits for the change to finish.
     pub async fn remove(&self, place: usize) -> Result<()> {
         let change = self.apply(vec![remove(self.id(place))]).await?;
         self.done(&change).await
     }
 
-    /// The standard error of all nodes, for the report of a failure.
+    /// The stderr of all nodes, for failure messages.
     pub fn stderr(&self) -> String {
         let all = self.nodes.iter().enumerate().map(|(place, node)| {
             let runs = if node.runs() {
@@ -560,19 +483,13 @@ impl Cluster {
     }
 }
 
-/// The service of the node at this address, itself asked and no other.
-///
-/// # Errors
-/// When it is no address.
+/// A client of the cluster service at this address, without failover.
 pub fn service(url: &str) -> Result<ClusterClient<Channel>> {
     let endpoint = Endpoint::from_shared(url.to_owned())?.connect_timeout(ASK);
     Ok(ClusterClient::new(endpoint.connect_lazy()).max_decoding_message_size(64 << 20))
 }
 
-/// How a node sees the cluster.
-///
-/// # Errors
-/// When it does not answer in time.
+/// Requests a node's view of the cluster, with a timeout.
 pub async fn status(service: &mut ClusterClient<Channel>) -> Result<wire::ClusterStatus> {
     let asked = service.get_status(wire::GetClusterStatusRequest {});
     let answer = tokio::time::timeout(ASK, asked).await;
@@ -581,14 +498,14 @@ pub async fn status(service: &mut ClusterClient<Channel>) -> Result<wire::Cluste
         .into_inner())
 }
 
-/// The wish that a node gives everything away.
+/// A request to drain a node.
 pub fn drain(node: u64) -> wire::Wish {
     wire::Wish {
         wish: Some(wire::wish::Wish::Drain(node)),
     }
 }
 
-/// The wish that a node leaves forever.
+/// A request to remove a node.
 pub fn remove(node: u64) -> wire::Wish {
     wire::Wish {
         wish: Some(wire::wish::Wish::Remove(node)),

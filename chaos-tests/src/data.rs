@@ -1,5 +1,5 @@
-//! Logs of loan applications: the real events of a Dutch bank, which are kept outside the work tree, and synthetic ones
-//! ([`synthetic`]), which are there everywhere.
+//! Event logs of loan applications. The real log of a Dutch bank is kept outside the repository, whereas [`synthetic`] logs are
+//! always available.
 
 pub mod synthetic;
 
@@ -10,35 +10,31 @@ use std::fs::File;
 use std::hash::Hasher;
 use std::path::{Path, PathBuf};
 
-/// One event as the file has it.
+/// One event in a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
-    /// Its id.
+    /// The event's ID.
     pub event: String,
-    /// When it happened, RFC 3339.
+    /// In RFC 3339 format.
     pub time: String,
-    /// The application.
+    /// The application's ID.
     pub application: String,
-    /// What happened: `A_SUBMITTED` …
+    /// For example, `A_SUBMITTED`.
     pub activity: String,
-    /// All columns, for writing it again.
+    /// All columns, so that the row can be written back.
     record: csv::StringRecord,
 }
 
 /// Rows and the names of their columns.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Log {
-    /// The names of the columns.
     pub header: csv::StringRecord,
     /// The events, in the order of the file.
     pub rows: Vec<Row>,
 }
 
-/// Where the bank's file is: in the folder that `SOJOURN_SHARED` names, else beside the work tree; `None` where it is
-/// not there.
-///
-/// # Errors
-/// When `SOJOURN_SHARED` names a folder without it.
+/// Looks for the bank's file under `SOJOURN_SHARED`, or next to the repository. A missing file is an error only if that variable
+/// is set.
 pub fn find_loan_file() -> Result<Option<PathBuf>> {
     let named = std::env::var_os("SOJOURN_SHARED").map(PathBuf::from);
     let shared = named
@@ -55,10 +51,7 @@ pub fn find_loan_file() -> Result<Option<PathBuf>> {
 }
 
 impl Log {
-    /// A file with the columns of the bank's, gzipped.
-    ///
-    /// # Errors
-    /// When it cannot be read or has other columns.
+    /// Reads a gzipped CSV file with the bank's columns.
     pub fn read(file: &Path) -> Result<Log> {
         let mut reader = csv::Reader::from_reader(GzDecoder::new(File::open(file)?));
         let header = reader.headers()?.clone();
@@ -90,10 +83,7 @@ impl Log {
         Ok(Log { header, rows })
     }
 
-    /// One application in `parts` of the bank's file, whole applications: always the same ones.
-    ///
-    /// # Errors
-    /// When the file is absent or has other columns.
+    /// A deterministic sample of the bank's file, with all events of one application in every `parts`.
     pub fn part_of_loan(parts: u64) -> Result<Log> {
         let file = find_loan_file()?.context(
             "the loan file is absent: put the shared folder beside the work tree, or name it with SOJOURN_SHARED",
@@ -104,10 +94,7 @@ impl Log {
         Ok(log)
     }
 
-    /// The same rows in the order in which they happened; those of one instant keep theirs.
-    ///
-    /// # Errors
-    /// When a row has a time that is none.
+    /// Returns the rows sorted by time. Ties keep their order.
     pub fn by_time(&self) -> Result<Log> {
         let timed = self.rows.iter().map(|row| {
             let time: jiff::Timestamp = row.time.parse()?;
@@ -121,10 +108,7 @@ impl Log {
         })
     }
 
-    /// Writes it as a CSV file that `signal import` reads.
-    ///
-    /// # Errors
-    /// When it cannot be written.
+    /// Writes a CSV file for `signal import`.
     pub fn write(&self, path: &Path) -> Result<()> {
         let mut writer = csv::Writer::from_path(path)?;
         writer.write_record(&self.header)?;
@@ -136,7 +120,7 @@ impl Log {
     }
 }
 
-/// A number that says nothing of the text and is the same on every machine (FNV-1a).
+/// A hash that is the same on every machine (FNV-1a).
 fn spread(text: &str) -> u64 {
     struct Fnv(u64);
     impl Hasher for Fnv {
@@ -151,6 +135,6 @@ fn spread(text: &str) -> u64 {
     }
     let mut hash = Fnv(0xcbf2_9ce4_8422_2325);
     hash.write(text.as_bytes());
-    // the low bits of FNV follow the last letter alone
+    // FNV's low bits are poorly mixed.
     hash.finish() >> 17
 }

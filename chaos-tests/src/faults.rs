@@ -1,9 +1,7 @@
-//! Disks that are full, fsyncs that fail and clocks that step, for one process of ours and no other, and without any
-//! right of the machine: a library between the process and the C library (`faults.c`, `LD_PRELOAD`), controlled through
-//! a file that both have in memory.
+//! Injects full disks, failing fsyncs and clock jumps into one process, without special privileges. An `LD_PRELOAD` library
+//! (`faults.c`) intercepts libc calls, and reads its settings from a memory-mapped file.
 //!
-//! What a program asks of the kernel past the C library it does not see; of our binary that is the question how much of the
-//! disk is free.
+//! It cannot intercept direct system calls, such as the server's query for free disk space.
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use jiff::Timestamp;
@@ -15,7 +13,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 const SOURCE: &str = include_str!("faults.c");
-/// The environment variable by which the library finds its file.
+/// The environment variable that names the control file.
 const NAMED_BY: &str = "SOJOURN_CHAOS_FAULTS";
 
 /// Returns the library, which is compiled once per process.
@@ -47,7 +45,7 @@ fn compile() -> Result<Vec<u8>> {
     Ok(std::fs::read(folder.path().join("faults.so"))?)
 }
 
-/// What is to fail in one process, over all its starts.
+/// Controls the faults of one server, across restarts.
 #[derive(Debug)]
 pub struct Faults {
     library: PathBuf,
@@ -76,7 +74,7 @@ impl Faults {
         Ok(faults)
     }
 
-    /// Puts the library before a process that has not been started yet.
+    /// Makes a command preload the library.
     pub fn preload(&self, command: &mut Command) {
         command.env("LD_PRELOAD", &self.library);
         command.env(NAMED_BY, &self.control);
@@ -86,10 +84,7 @@ impl Faults {
         Ok(self.file.write_all_at(&value.to_ne_bytes(), place * 8)?)
     }
 
-    /// Lets time pass as if the machine had slept, until it is so many microseconds ahead. A node follows this at once.
-    ///
-    /// # Errors
-    /// When the file cannot be written.
+    /// Advances the clocks as if the machine had slept, to `ahead` microseconds past real time. A node accepts this immediately.
     pub fn clock(&self, ahead: i64) -> Result<()> {
         self.set(4, ahead.max(0))?;
         self.wrong_clock(ahead)
@@ -115,56 +110,38 @@ impl Faults {
     }
 
     /// Moves the clock forward by `span`.
-    ///
-    /// # Errors
-    /// As [`Faults::skip_to`].
     pub fn skip(&self, span: Duration) -> Result<()> {
         self.skip_to(self.now()? + micros(span))
     }
 
     /// Moves the clock forward to noon UTC tomorrow, for a test that must not span midnight.
-    ///
-    /// # Errors
-    /// As [`Faults::skip_to`].
     pub fn skip_to_noon(&self) -> Result<()> {
         let day = micros(Duration::from_hours(24));
         self.skip_to((self.now()? / day + 1) * day + day / 2)
     }
 
-    /// Sets only the wall clock, so many microseconds ahead of the machine's or behind it. A node sees this as a jump.
-    ///
-    /// # Errors
-    /// When the file cannot be written.
+    /// Offsets only the wall clock, by `ahead` microseconds, which may be negative. A node sees this as a jump.
     pub fn wrong_clock(&self, ahead: i64) -> Result<()> {
         self.set(0, ahead)
     }
 
-    /// Lets only so many bytes more be written into files, whichever they are; `None`: as many as fit.
-    ///
-    /// # Errors
-    /// When the file cannot be written.
+    /// Limits further writes to this many bytes over all files. `None` removes the limit.
     pub fn room(&self, bytes: Option<u32>) -> Result<()> {
         self.set(1, bytes.map_or(-1, i64::from))
     }
 
     /// Delays every fsync, including the running ones. `Duration::MAX` stalls the disk, and zero releases it.
-    ///
-    /// # Errors
-    /// When the file cannot be written.
     pub fn sync_takes(&self, delay: Duration) -> Result<()> {
         self.set(3, micros(delay) / 1_000)
     }
 
-    /// Has every fsync fail, or none.
-    ///
-    /// # Errors
-    /// When the file cannot be written.
+    /// Sets whether every fsync fails.
     pub fn sync_fails(&self, fails: bool) -> Result<()> {
         self.set(2, i64::from(fails))
     }
 }
 
-/// Microseconds, as a clock is set.
+/// Converts a duration to microseconds, saturating.
 pub fn micros(span: Duration) -> i64 {
     i64::try_from(span.as_micros()).unwrap_or(i64::MAX)
 }

@@ -1,7 +1,6 @@
-//! What the clients of a run sent and read, their answers, and what was there in the end: all that the checkers of
-//! [`crate::invariants::history`] look at. Knows nothing of how it came about.
+//! The clients' calls and the final state of a chaos run, which are the input of [`crate::invariants::history`].
 //!
-//! Times are in microseconds since the run began unless noted, by a clock that is never stepped.
+//! Unless noted, times are microseconds since the start of the run, on a monotonic clock.
 
 use crate::hook::Got;
 use sojourn_client::wire::TimelineEntry;
@@ -14,19 +13,19 @@ pub const JOURNEY: &str = "chaos";
 /// The source of every signal.
 pub const SOURCE: &str = "chaos";
 
-/// What came of sending a signal once.
+/// The outcome of one attempt to send a signal.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Answer {
-    /// It was decided.
+    /// The signal was processed.
     Receipt(Box<Receipt>),
-    /// It has not happened: it was not valid, or no node took it.
+    /// The signal was definitely not processed: it was invalid, or no node accepted it.
     Refused(String),
-    /// It may have happened.
+    /// The signal may have been processed.
     Unknown(String),
 }
 
 impl Answer {
-    /// What an answer of the client says.
+    /// Classifies a result from the SDK.
     pub fn of(answer: Result<Outcome, Error>) -> Answer {
         match answer {
             Ok(Outcome::Done(receipt)) => Answer::Receipt(Box::new(receipt)),
@@ -37,7 +36,7 @@ impl Answer {
         }
     }
 
-    /// The receipt, when there is one and its signal is recorded: one that concerned no customer is not.
+    /// The receipt, if the signal was stored. A signal that matches no customer is not.
     pub fn recorded(&self) -> Option<&Receipt> {
         match self {
             Answer::Receipt(receipt) if !receipt.no_match => Some(receipt),
@@ -46,64 +45,60 @@ impl Answer {
     }
 }
 
-/// A signal that was sent once; the same id may have been sent several times.
+/// One attempt to send a signal. Several attempts may share an ID.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Attempt {
-    /// Whose.
     pub customer: usize,
-    /// Its id: of this customer and no other.
+    /// The signal's ID, which no other customer's signal has.
     pub id: String,
     /// The client that sent it.
     pub client: usize,
-    /// In which order this client was given its signals.
+    /// The sequence number within that client.
     pub number: u64,
-    /// When it was given it.
+    /// When the signal was enqueued.
     pub begun: u64,
-    /// When it answered.
+    /// When the call returned.
     pub ended: u64,
-    /// What it answered.
     pub answer: Answer,
-    /// It was made not to be valid.
+    /// Whether the signal is deliberately invalid.
     pub wrong: bool,
 }
 
-/// What a linearizable read of a customer's latest execution showed.
+/// The result of a linearizable read of a customer's latest execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct ExecutionRead {
-    /// The run; 0: there is none.
+    /// The run number, or 0 if there is no execution.
     pub run: u32,
-    /// Its events so far.
+    /// The number of events so far.
     pub events: u64,
 }
 
-/// A read.
+/// One read of a customer.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Look {
-    /// Of whom.
     pub customer: usize,
-    /// The client that asked.
     pub client: usize,
-    /// When it asked.
+    /// When the call started.
     pub begun: u64,
-    /// When it was answered.
+    /// When the call returned.
     pub ended: u64,
-    /// What it saw, and the index in the shard's log at which that was true; else why there is no answer.
+    /// The result with its index in the shard's log, or the error.
     pub saw: Result<(ExecutionRead, u64), String>,
 }
 
-/// What the clients did.
+/// Every call that the clients made.
 #[derive(Clone, Debug, Default)]
 pub struct History {
-    /// The customers, by their numbers.
+    /// Indexed by customer number.
     pub customers: Vec<Identifier>,
-    /// In the order of the answers.
+    /// In order of completion.
     pub attempts: Vec<Attempt>,
-    /// In the order of the answers.
+    /// In order of completion.
     pub looks: Vec<Look>,
 }
 
 impl History {
-    /// The attempts by customer and id, each in the order in which they were begun.
+    /// Groups the attempts by customer and signal ID, in order of their start.
     pub fn by_signal(&self) -> BTreeMap<(usize, &str), Vec<&Attempt>> {
         let mut all: BTreeMap<(usize, &str), Vec<&Attempt>> = BTreeMap::new();
         for attempt in &self.attempts {
@@ -114,7 +109,7 @@ impl History {
         all
     }
 
-    /// A customer, for messages.
+    /// A customer's identifier, or a placeholder if the number is unknown.
     pub fn name(&self, customer: usize) -> Identifier {
         let unknown = || Identifier::new("nobody", customer.to_string());
         self.customers
@@ -124,26 +119,26 @@ impl History {
     }
 }
 
-/// What was there in the end.
+/// The state at the end of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Finals {
-    /// All records of each customer, oldest first.
+    /// Each customer's timeline, oldest entry first.
     pub timelines: BTreeMap<usize, Vec<TimelineEntry>>,
-    /// What arrived at the receiver of webhooks.
+    /// The webhooks that were received.
     pub got: Vec<Got>,
-    /// When it was looked, in microseconds since 1970.
+    /// When the state was read, in microseconds since 1970.
     pub read_at: i64,
-    /// By how much a node's clock may have been ahead of that, in microseconds.
+    /// How far ahead a node's clock may have been, in microseconds.
     pub ahead: i64,
 }
 
 impl Finals {
-    /// A customer's records.
+    /// A customer's timeline.
     pub fn of(&self, customer: usize) -> &[TimelineEntry] {
         self.timelines.get(&customer).map_or(&[], Vec::as_slice)
     }
 
-    /// Where each signal is in its customer's records, every time that it is there.
+    /// Every index at which each signal occurs in its customer's timeline.
     pub fn places(&self) -> BTreeMap<(usize, &str), Vec<usize>> {
         let mut places: BTreeMap<(usize, &str), Vec<usize>> = BTreeMap::new();
         for (customer, entries) in &self.timelines {
@@ -156,7 +151,7 @@ impl Finals {
         places
     }
 
-    /// The executions of a customer, each with its part of the records.
+    /// Splits a customer's timeline by execution.
     pub fn executions(&self, customer: usize) -> BTreeMap<&str, Vec<TimelineEntry>> {
         let mut executions: BTreeMap<&str, Vec<TimelineEntry>> = BTreeMap::new();
         for entry in self.of(customer) {
@@ -170,7 +165,7 @@ impl Finals {
     }
 }
 
-/// The signal that a record is of.
+/// The ID of the signal that caused an entry, if any.
 pub fn signal_of(entry: &TimelineEntry) -> Option<&str> {
     match entry.cause.as_ref()?.cause.as_ref()? {
         Cause::Signal(signal) => Some(&signal.id),
@@ -178,11 +173,11 @@ pub fn signal_of(entry: &TimelineEntry) -> Option<&str> {
     }
 }
 
-/// Where an execution was after a record: its run and how many events it had. `None`: no event of any.
+/// The execution's run and event count after an entry, or `None` if the entry has no events.
 pub fn place_after(entry: &TimelineEntry) -> Option<ExecutionRead> {
     let last = |part: &sojourn_client::wire::ExecutionEvents| {
         let run = part.execution.rsplit('-').next()?.parse().ok()?;
-        // they are counted from 0
+        // Events are numbered from 0.
         let events = part.events.iter().map(|e| e.number).max()? + 1;
         Some(ExecutionRead { run, events })
     };

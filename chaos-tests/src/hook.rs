@@ -1,4 +1,4 @@
-//! A receiver of webhooks: keeps what it got, checks every signature with code of its own, and answers as configured.
+//! A webhook receiver that records requests, verifies their signatures independently and responds as configured.
 
 use anyhow::Result;
 use axum::Router;
@@ -12,37 +12,36 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-/// One request that arrived.
+/// A received request.
 #[derive(Clone, Debug)]
 pub struct Got {
     /// `webhook-id`: the idempotency key.
     pub key: String,
     /// `webhook-timestamp`, in seconds.
     pub timestamp: i64,
-    /// Its path.
     pub path: String,
-    /// The body as JSON; null when it is none.
+    /// The body, or null if it is not JSON.
     pub body: serde_json::Value,
-    /// Whether the signature is right; `None`: there was none.
+    /// Whether the signature is valid, or `None` if the request has none.
     pub signed: Option<bool>,
     /// When it arrived, microseconds since 1970.
     pub at: i64,
-    /// What was answered.
+    /// The status code of the response.
     pub answered: u16,
 }
 
 #[derive(Default)]
 struct Inner {
     got: Vec<Got>,
-    /// Answers for the next requests; then `always`.
+    /// The status codes for the next requests, after which `always` applies.
     next: VecDeque<u16>,
     always: Option<u16>,
-    /// The header of answers other than 200.
+    /// The `Retry-After` header for responses other than 200.
     retry_after: Option<String>,
     secret: Vec<u8>,
 }
 
-/// The listener; it ends when it is dropped.
+/// The receiver, which stops when it is dropped.
 pub struct Hook {
     url: String,
     inner: Arc<Mutex<Inner>>,
@@ -56,10 +55,7 @@ impl Drop for Hook {
 }
 
 impl Hook {
-    /// Listens on a free port. `secret`: the bytes of the shared secret, whatever its written form.
-    ///
-    /// # Errors
-    /// When no port can be had.
+    /// Listens on a free port. `secret` is the decoded signing secret.
     pub async fn listen(secret: &[u8]) -> Result<Hook> {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
         let url = format!("http://{}/hook", listener.local_addr()?);
@@ -69,7 +65,7 @@ impl Hook {
         }));
         let routes = Router::new().fallback(take).with_state(inner.clone());
         let task = tokio::spawn(async move {
-            // ends with the test
+            // This runs until the task is aborted.
             let _ = axum::serve(listener, routes).await;
         });
         Ok(Hook { url, inner, task })
@@ -79,32 +75,31 @@ impl Hook {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Where it listens.
     pub fn url(&self) -> &str {
         &self.url
     }
 
-    /// Answers the next requests with these codes.
+    /// Queues status codes for the next requests.
     pub fn answer_next(&self, codes: &[u16]) {
         self.inner().next.extend(codes);
     }
 
-    /// Answers all others with this code; 200 unless set.
+    /// Sets the default status code, which is initially 200.
     pub fn answer_always(&self, code: u16) {
         self.inner().always = Some(code);
     }
 
-    /// Asks to be left alone, with every answer other than 200: a `Retry-After`.
+    /// Adds a `Retry-After` header to every response other than 200.
     pub fn retry_after(&self, value: &str) {
         self.inner().retry_after = Some(value.to_owned());
     }
 
-    /// Another secret from now on.
+    /// Changes the secret used to verify signatures.
     pub fn expect_secret(&self, secret: &[u8]) {
         self.inner().secret = secret.to_vec();
     }
 
-    /// What has arrived, in order.
+    /// The requests so far, in order of arrival.
     pub fn got(&self) -> Vec<Got> {
         self.inner().got.clone()
     }
@@ -149,7 +144,7 @@ async fn take(
     (status, sent)
 }
 
-/// HMAC (RFC 2104) over SHA-256, written out: the server uses a library, and two of the same would agree in an error.
+/// HMAC-SHA256 (RFC 2104), implemented here so that it cannot share a bug with the server's library.
 pub fn hmac_sha256(key: &[u8], message: &[u8]) -> [u8; 32] {
     let mut block = [0u8; 64];
     if key.len() > block.len() {

@@ -1,4 +1,4 @@
-//! Requests to the HTTP port of a server, without a library.
+//! A minimal client for a server's HTTP port.
 
 use anyhow::{Context, Result};
 use std::net::SocketAddr;
@@ -6,36 +6,27 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// A GET at the HTTP port of a server: status and body.
-///
-/// # Errors
-/// When it does not answer within ten seconds.
+/// Sends a GET request, and returns the status and body. Times out after ten seconds.
 pub async fn ask(address: SocketAddr, path: &str) -> Result<(u16, String)> {
     let mut stream = TcpStream::connect(address).await?;
     let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await?;
     let mut answer = Vec::new();
     tokio::time::timeout(Duration::from_secs(10), stream.read_to_end(&mut answer)).await??;
-    // an image is no text
+    // The body may be binary, such as an image.
     let answer = String::from_utf8_lossy(&answer);
     let code = answer.split(' ').nth(1).and_then(|c| c.parse().ok());
     let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
     Ok((code.context("no status line")?, body.to_owned()))
 }
 
-/// An answer.
 #[derive(Clone, Debug)]
 pub struct Answer {
-    /// Its status code.
     pub status: u16,
-    /// Its body.
     pub body: String,
 }
 
-/// A POST to a URL of a server on this machine. Headers without a value are left out.
-///
-/// # Errors
-/// When it does not answer within ten seconds.
+/// Sends a POST request to a local server, omitting headers with empty values. Times out after a minute.
 pub async fn post(url: &str, headers: &[(&str, &str)], body: &str) -> Result<Answer> {
     let (host, path) = url
         .strip_prefix("http://")

@@ -1,4 +1,4 @@
-//! What may happen to a cluster of three nodes while loan applications are imported, and what must be true all the same.
+//! Disrupts a three-node cluster during an import of loan applications, and checks that the results are still exact.
 
 use crate::cluster::Cluster;
 use crate::loan::{
@@ -9,34 +9,30 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use std::time::Duration;
 
-/// What happens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Incident {
-    /// Nothing.
+    /// No disruption.
     Calm,
-    /// A node, any, is killed (-9) and comes back after this long.
+    /// A random node gets SIGKILL, and is restarted after this long.
     Kill(Duration),
-    /// A node, any, is drained.
+    /// A random node is drained.
     Drain,
     /// A fourth node joins.
     Join,
-    /// All three first nodes are replaced, one by one.
+    /// All three original nodes are replaced, one by one.
     Replace,
-    /// The nodes, which began with another version, are upgraded one by one with one rollback, and the upgrade is finished.
+    /// A rolling upgrade from another version, with one rollback.
     Upgrade,
 }
 
-/// How closely is looked afterwards: every so manyth application and row.
+/// The sampling intervals of the final checks: 1 checks everything, and 20 checks every twentieth item.
 #[derive(Clone, Copy, Debug)]
 pub struct Closeness {
-    /// Of the timelines.
     pub timelines: usize,
-    /// Of the receipts.
     pub receipts: usize,
 }
 
 impl Incident {
-    /// The incident as words.
     pub fn words(self) -> &'static str {
         match self {
             Incident::Calm => "calm",
@@ -50,14 +46,14 @@ impl Incident {
         }
     }
 
-    /// Makes it happen; gives how many nodes are active afterwards.
+    /// Causes the incident, and returns the number of active nodes afterwards.
     async fn happen(self, cluster: &mut Cluster, chance: &mut StdRng) -> Result<usize> {
         let place = chance.random_range(0..cluster.places());
         match self {
             Incident::Calm => {}
             Incident::Kill(pause) => {
                 cluster.kill(place)?;
-                // part of the story: it is away for so long
+                // The downtime is part of the scenario.
                 tokio::time::sleep(pause).await;
                 cluster.again(place).await?;
             }
@@ -86,12 +82,8 @@ impl Incident {
     }
 }
 
-/// Imports into a new cluster, has the incident happen at a random row, and checks: the figures are those of the table,
-/// through every node; the replicas are equal; every customer was where the table says; every receipt is there. Gives the
-/// row.
-///
-/// # Errors
-/// Naming what differs.
+/// Imports into a new cluster, and causes the incident at a random row, whose number it returns. Then checks that the replicas
+/// agree, and that every node's report, the timelines and the receipts match the oracle.
 pub async fn import_under(
     incident: Incident,
     cluster: &mut Cluster,
@@ -103,7 +95,7 @@ pub async fn import_under(
     loan::publish(&cli).await?;
     let mut row = part.somewhere(chance);
     if incident == Incident::Upgrade {
-        // early, so that most of the import runs during the upgrade
+        // Early, so that most of the import runs during the upgrade.
         row = (row / 8).max(50);
     }
     let mut importing = Importing::start(loan::import(&cli, &part.file, "60s")?)?;
@@ -117,7 +109,7 @@ pub async fn import_under(
     };
     let imported = importing.output().await?;
     let summary = crate::cli::json(&imported)?;
-    // what was acknowledged and not heard of is answered as a duplicate: its first answer counts
+    // A signal whose receipt was lost is resent and becomes a duplicate, so compare the original outcomes.
     check_fates(&summary, "first_fates", &part.expected)
         .with_context(|| String::from_utf8_lossy(&imported.stderr).into_owned())?;
     cluster.whole(active).await?;
@@ -127,7 +119,7 @@ pub async fn import_under(
         check_report(&report, &part.expected)
             .with_context(|| format!("the report of node {}", cluster.id(place)))?;
     }
-    // before an upgrade is over, signals are in no trace
+    // Signals may be missing from traces until an upgrade is finished.
     if incident != Incident::Upgrade {
         loan::check_paths(&cluster.commands(), &part.file).await?;
         loan::check_stage_paths(&cluster.commands(), &part.expected).await?;
@@ -138,10 +130,7 @@ pub async fn import_under(
     Ok(row)
 }
 
-/// Imports the same again: all are duplicates, with their first answers, and nothing changes.
-///
-/// # Errors
-/// Naming what differs.
+/// Repeats the import, and checks that the rows get their original receipts as duplicates and change nothing.
 pub async fn import_again(cluster: &Cluster, part: &Part) -> Result<()> {
     let cli = cluster.commands();
     let again = loan::import_whole(&cli, &part.file).await?;

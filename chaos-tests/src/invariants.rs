@@ -1,4 +1,4 @@
-//! One checker per promise. Each looks at a running server from outside, after whatever the story did to it.
+//! One checker per invariant. The functions here inspect a running server through its public API.
 
 mod acknowledged;
 pub(crate) mod commit_then_act;
@@ -32,10 +32,7 @@ pub fn latest(customer: &Identifier, journey: &str) -> ExecutionRef {
     }
 }
 
-/// All of an execution's timeline, oldest first; with an empty journey, all records of the customer.
-///
-/// # Errors
-/// As the call.
+/// Reads an execution's whole timeline, oldest first. An empty `journey` selects all of the customer's entries.
 pub async fn timeline(
     client: &Client,
     customer: &Identifier,
@@ -49,10 +46,7 @@ pub async fn timeline(
     Ok(entries)
 }
 
-/// All records of a customer; none when no customer is known under this key.
-///
-/// # Errors
-/// As the call.
+/// Reads a customer's whole timeline, which is empty for an unknown customer.
 pub async fn records(client: &Client, customer: &Identifier) -> Result<Vec<TimelineEntry>> {
     match timeline(client, customer, "").await {
         Err(error)
@@ -75,7 +69,7 @@ pub fn events(entries: &[TimelineEntry]) -> Vec<(u64, i64, event::What)> {
         .collect()
 }
 
-/// The stages of a timeline, in order: where it began and where it moved.
+/// The stages visited in a timeline, in order.
 pub fn stages(entries: &[TimelineEntry]) -> Vec<String> {
     events(entries)
         .into_iter()

@@ -1,11 +1,11 @@
-//! What the tests that try to break Sojourn are made of: real processes that are really killed ([`process`]) and make up a
-//! cluster ([`cluster`]) whose links can be cut ([`links`]), a model of the loan journey that shares no code with the rules
-//! ([`oracle`]), a receiver of webhooks ([`hook`]) and one of e-mail ([`mail`]), load that keeps books ([`load`]), one checker per promise
-//! ([`invariants`]), and an auditor of who owns what ([`owners`]).
+//! The harness for end-to-end tests, chaos runs and simulations.
 //!
-//! All this knows nothing of the node's insides: it sees a binary, its ports and its data folder, as an operator does. Only
-//! the simulated worlds ([`simulation`]) use libraries: that of the layer below, whose disks and wires they replace, and the
-//! node's, whose shards live in them.
+//! It runs real servers ([`process`]) and clusters ([`cluster`]) with network [`links`] that can be cut. It also provides a
+//! [`load`] generator, receivers for webhooks ([`hook`]) and [`mail`], an independent model of the loan journey ([`oracle`]),
+//! checkers of [`invariants`], and an auditor of shard [`owners`].
+//!
+//! These treat a node as an operator does: as a binary with ports and a data directory. Only the [`simulation`] runs the cluster
+//! and engine crates in process, with simulated disks and a simulated network.
 
 pub mod binary;
 pub mod chance;

@@ -1,9 +1,8 @@
-//! Links between nodes that a story can cut: a proxy in front of each node's ports, at the address that the others
-//! know. A cut link is silent, as a broken cable is: nothing is refused, nothing arrives, and what waited goes on when
-//! the link is healed.
+//! Network links that tests can cut, using a proxy at each node's advertised address. A cut link stalls without refusing
+//! connections, and buffered data is delivered once it is healed.
 //!
-//! Who speaks is found out by the process that holds the other end of a connection (`/proc`), so that each direction of
-//! each pair of nodes can be cut alone. What comes from no node, from a client of the story for instance, always passes.
+//! The proxy identifies the calling process through `/proc`, so each direction between two nodes can be cut separately. Traffic
+//! from other processes, such as the test's clients, always passes.
 
 use crate::process::Addresses;
 use anyhow::{Context, Result, bail};
@@ -17,18 +16,17 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// The host of the proxies, which the nodes advertise: on Linux all of 127/8 is loopback, so that a node can be known
-/// under its own ports at another address.
+/// The proxies' host, which the nodes advertise. All of 127/8 is loopback on Linux, so a proxy can use the same port as its node.
 pub const HOST: [u8; 4] = [127, 0, 0, 2];
-/// Tries for a port that is free at both addresses.
+/// How often to try to find a port that is free on both hosts.
 const TRIES: u32 = 50;
-/// What is held of a silent connection, besides the buffers of the system.
+/// The bytes that a proxy buffers per direction, in addition to the kernel's buffers.
 const BUFFER: usize = 64 << 10;
 
-/// A direction: who speaks, and to whom.
+/// The indexes of the sending and the receiving node.
 pub type Direction = (usize, usize);
 
-/// What does not pass.
+/// The traffic to block.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Cut {
     /// All bytes in this direction, whichever side connected.
@@ -39,7 +37,7 @@ enum Cut {
 
 type Processes = Arc<Mutex<BTreeMap<usize, u32>>>;
 
-/// The links between the nodes of a cluster, by their places.
+/// The links between a cluster's nodes, which are identified by their indexes.
 pub struct Links {
     cut: watch::Sender<HashSet<Cut>>,
     processes: Processes,
@@ -53,7 +51,6 @@ impl Default for Links {
 }
 
 impl Links {
-    /// None, and nothing cut.
     pub fn new() -> Links {
         Links {
             cut: watch::channel(HashSet::new()).0,
@@ -63,9 +60,6 @@ impl Links {
     }
 
     /// Opens the proxies in front of a node, and returns where the node itself must listen.
-    ///
-    /// # Errors
-    /// When no port can be had.
     pub async fn proxy(&mut self, place: usize) -> Result<Addresses> {
         let mut addresses = Addresses::free();
         for address in [&mut addresses.grpc, &mut addresses.peer] {
@@ -89,7 +83,7 @@ impl Links {
         bail!("no port is free at both addresses after {TRIES} tries")
     }
 
-    /// Says which process a node is now.
+    /// Registers a node's current process ID.
     pub fn is_process(&self, place: usize, process: u32) {
         let mut processes = self
             .processes
@@ -98,7 +92,7 @@ impl Links {
         processes.insert(place, process);
     }
 
-    /// Cuts these directions, beside those that are cut.
+    /// Cuts these directions, in addition to any that are already cut.
     pub fn cut(&self, directions: impl IntoIterator<Item = Direction>) {
         self.cut
             .send_modify(|cut| cut.extend(directions.into_iter().map(Cut::Bytes)));
@@ -124,7 +118,7 @@ impl Links {
     }
 }
 
-/// Takes connections to a node until it is dropped, and all of them with it.
+/// Accepts connections for a node. Dropping the future closes them all.
 async fn serve(
     listener: TcpListener,
     behind: SocketAddr,
@@ -139,7 +133,7 @@ async fn serve(
                 let (cut, processes) = (cut.clone(), processes.clone());
                 connections.spawn(async move {
 
-                    // a connection that breaks need not be reported: both ends see it
+                    // Both ends notice a broken connection, so it need not be reported.
                     let _ = join(stream, behind, to, processes, cut).await;
                 });
             }
@@ -148,7 +142,7 @@ async fn serve(
     }
 }
 
-/// Joins a connection with the node, as long as both ends live.
+/// Forwards a connection to the node until it closes.
 async fn join(
     stream: TcpStream,
     behind: SocketAddr,
@@ -156,8 +150,8 @@ async fn join(
     processes: Processes,
     mut cut: watch::Receiver<HashSet<Cut>>,
 ) -> Result<()> {
-    // Reading `/proc` takes tens of milliseconds. Done for each try to reach a dead node, or on a thread that carries
-    // heartbeats, it makes healthy links time out and connect again, without end.
+    // Reading `/proc` takes tens of milliseconds. Doing so for every attempt to reach a dead node, or on a thread that forwards
+    // heartbeats, would make healthy links time out and reconnect endlessly.
     let nothing_is_cut = cut.borrow().is_empty();
     let node = if nothing_is_cut {
         Some(TcpStream::connect(behind).await?)
@@ -180,7 +174,7 @@ async fn join(
     let ((read, write), (node_read, node_write)) = (stream.into_split(), node.into_split());
     let there = carry(read, node_write, direction, cut.clone());
     let here = carry(node_read, write, back, cut);
-    // when one direction breaks, so does the other
+    // An error in one direction closes both.
     tokio::try_join!(there, here).map(drop)
 }
 
@@ -202,7 +196,7 @@ async fn carry(
     let mut buffer = vec![0; BUFFER];
     loop {
         let read = from.read(&mut buffer).await;
-        // nor does the end of a connection get through
+        // A cut also delays the end of the stream.
         open(&mut cut, direction).await?;
         match read? {
             0 => return Ok(to.shutdown().await?),
@@ -211,7 +205,7 @@ async fn carry(
     }
 }
 
-/// The node whose process holds the other end.
+/// Finds the node that opened a connection.
 fn speaker(stream: &TcpStream, processes: &Processes) -> Option<usize> {
     let processes = processes
         .lock()
@@ -234,10 +228,10 @@ fn speaker(stream: &TcpStream, processes: &Processes) -> Option<usize> {
         .map(|(place, _)| place)
 }
 
-/// The number of the socket between two addresses, in the system's table of connections.
+/// Finds a socket's inode in the contents of `/proc/net/tcp`.
 fn inode(table: &str, local: SocketAddrV4, remote: SocketAddrV4) -> Option<u64> {
     let written = |address: SocketAddrV4| {
-        // as it lies in memory, read as a number
+        // The kernel prints the address as a native-endian integer.
         let host = u32::from_ne_bytes(address.ip().octets());
         format!("{host:08X}:{:04X}", address.port())
     };
@@ -252,7 +246,7 @@ fn inode(table: &str, local: SocketAddrV4, remote: SocketAddrV4) -> Option<u64> 
 fn holds(process: u32, socket: &str) -> Result<bool> {
     let folder = format!("/proc/{process}/fd");
     for entry in std::fs::read_dir(&folder).with_context(|| folder.clone())? {
-        // one that was closed meanwhile is not it
+        // The descriptor may have been closed since it was listed.
         let Ok(target) = std::fs::read_link(entry?.path()) else {
             continue;
         };
@@ -268,7 +262,7 @@ mod tests {
     use super::*;
     use std::time::Duration;
 
-    /// A listener that answers every byte with itself.
+    /// Starts an echo server.
     async fn echo(at: SocketAddr) -> Result<JoinSet<Result<()>>> {
         let listener = TcpListener::bind(at).await?;
         let mut serving = JoinSet::new();
@@ -289,7 +283,7 @@ mod tests {
         let mut links = Links::new();
         let behind = links.proxy(1).await?.grpc;
         let _echo = echo(behind).await?;
-        // this very process is the node that speaks
+        // The test process acts as node 0.
         links.is_process(0, std::process::id());
         let advertised = SocketAddr::from((HOST, behind.port()));
         let mut stream = TcpStream::connect(advertised).await?;
@@ -309,7 +303,7 @@ mod tests {
             stream.read_exact(&mut answer).await?;
             assert_eq!(&answer, b"b");
         }
-        // others' links are not cut with it
+        // Cutting other links does not affect this one.
         links.part(&[2], &[0, 1]);
         stream.write_all(b"c").await?;
         stream.read_exact(&mut answer).await?;

@@ -1,7 +1,4 @@
-//! Load through the SDK that keeps books: what was sent, what came back, when, and of which shard. At a rate that does not
-//! wait for answers (open loop), or so many at once (closed loop).
-//!
-//! Knows nothing of what goes wrong meanwhile.
+//! Generates load through the SDK, and records each signal's outcome, timing and shard. It is unaware of any faults.
 
 use anyhow::{Context, Result, ensure};
 use sojourn_client::{Client, Identifier, Outcome, Receipt, Signal};
@@ -25,52 +22,50 @@ stages:
 /// How signals are sent.
 #[derive(Clone, Copy, Debug)]
 pub enum Pace {
-    /// So many a second, whatever comes back.
+    /// An open loop with this many signals per second.
     Rate(f64),
-    /// So many without an answer.
+    /// A closed loop with this many signals in flight.
     InFlight(usize),
 }
 
-/// What is sent.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// How.
     pub pace: Pace,
-    /// Customers that take turns.
+    /// The number of customers, who receive signals in turn.
     pub customers: usize,
-    /// What their names begin with: two loads on one cluster have two.
+    /// The prefix of the customers' names. Concurrent loads need different ones.
     pub name: String,
-    /// The number of the first signal of each customer: a later load on the same customers begins further on.
+    /// The number of each customer's first signal. A later load on the same customers must start higher to avoid duplicates.
     pub rounds_before: u64,
     /// Whether receipts are kept, to be checked afterwards.
     pub keep: bool,
 }
 
-/// A signal that was answered with a receipt.
+/// An acknowledged signal.
 #[derive(Clone, Copy, Debug)]
 pub struct Ack {
     /// The shard that decided it.
     pub shard: u32,
-    /// When it was to be sent.
+    /// When it was scheduled to be sent.
     pub due: Instant,
-    /// When its receipt was there.
+    /// When its receipt arrived.
     pub at: Instant,
 }
 
-/// What a load has sent, and the answers that it got.
+/// The results of a load.
 #[derive(Debug, Default)]
 pub struct Books {
-    /// In the order of the answers.
+    /// In order of arrival.
     pub acks: Vec<Ack>,
-    /// If they are kept.
+    /// Empty unless [`Plan::keep`] is set.
     pub receipts: Vec<Receipt>,
-    /// What was answered with something else than a receipt.
+    /// A description of each signal that got no receipt.
     pub failed: Vec<String>,
-    /// How many signals of each customer were answered with a receipt.
+    /// The number of acknowledged signals per customer.
     pub of: BTreeMap<usize, u64>,
 }
 
-/// A load that runs until it is ended.
+/// A load that runs until it is finished or dropped.
 pub struct Load {
     books: Arc<Mutex<Books>>,
     stop: watch::Sender<bool>,
@@ -114,21 +109,21 @@ impl Books {
         }
     }
 
-    /// The answers between two instants.
+    /// The acknowledgements that arrived in a period.
     pub fn between(&self, from: Instant, until: Instant) -> impl Iterator<Item = &Ack> {
         self.acks
             .iter()
             .filter(move |a| (from..until).contains(&a.at))
     }
 
-    /// Answers a second between two instants.
+    /// Acknowledgements per second in a period.
     pub fn rate(&self, from: Instant, until: Instant) -> f64 {
         let seconds = until.duration_since(from).as_secs_f64();
         self.between(from, until).count() as f64 / seconds.max(f64::MIN_POSITIVE)
     }
 
-    /// The longest time without an answer of one shard that touches the time between two instants, with the shard. A
-    /// shard that has not answered since is counted up to `until`.
+    /// The longest gap between one shard's acknowledgements that overlaps a period, and that shard. An unfinished gap counts up
+    /// to `until`.
     pub fn longest_gap(&self, from: Instant, until: Instant) -> Option<(Duration, u32)> {
         let mut last: BTreeMap<u32, Instant> = BTreeMap::new();
         let mut longest: Option<(Duration, u32)> = None;
@@ -154,7 +149,7 @@ impl Books {
         longest
     }
 
-    /// The longest time from when a signal was to be sent to its receipt, of those answered between two instants.
+    /// The highest latency among the signals acknowledged in a period, measured from their scheduled time.
     pub fn slowest(&self, from: Instant, until: Instant) -> Option<Duration> {
         self.between(from, until)
             .map(|a| a.at.duration_since(a.due))
@@ -165,7 +160,6 @@ impl Books {
 type Answer = Result<Outcome, sojourn_client::Error>;
 
 impl Load {
-    /// Begins to send.
     pub fn start(client: Client, plan: Plan) -> Load {
         let books = Arc::new(Mutex::new(Books::default()));
         let (stop, stopped) = watch::channel(false);
@@ -183,20 +177,17 @@ impl Load {
         }
     }
 
-    /// Looks into the books.
+    /// Inspects the results so far.
     pub fn look<T>(&self, look: impl FnOnce(&Books) -> T) -> T {
         look(&self.books.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// How many receipts there are.
+    /// The number of acknowledged signals so far.
     pub fn answered(&self) -> usize {
         self.look(|books| books.acks.len())
     }
 
-    /// Sends nothing more, waits for what is under way, and closes the books.
-    ///
-    /// # Errors
-    /// When its task has panicked.
+    /// Stops sending, waits for the signals in flight and returns the results.
     pub async fn finish(mut self) -> Result<Books> {
         self.stop.send_replace(true);
         (&mut self.running).await.context("the load's task")??;
@@ -222,7 +213,7 @@ async fn open(
         tokio::time::sleep_until(due.into()).await;
         let number = usize::try_from(count)? % plan.customers;
         let round = plan.rounds_before + count / plan.customers as u64;
-        // handed over in order; the answers come in any
+        // Signals are enqueued in order, but may complete in any order.
         let pending = client.enqueue(signal(plan, number, round)).await;
         let (books, keep) = (books.clone(), plan.keep);
         waiting.spawn(async move {
@@ -260,7 +251,7 @@ async fn closed(
     for sender in 0..in_flight {
         let (client, plan, books, stopped) =
             (client.clone(), plan.clone(), books.clone(), stopped.clone());
-        // each has customers of its own, so that none waits behind another's
+        // Each sender has its own customers, so that senders never wait for each other.
         senders.spawn(async move {
             for round in plan.rounds_before.. {
                 for number in (sender..plan.customers).step_by(in_flight) {

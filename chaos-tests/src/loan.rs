@@ -1,4 +1,4 @@
-//! The loan story: real events into a server or a cluster, and what a plain table makes of them beside what it made.
+//! Imports loan applications into a server or a cluster, and compares the results with the [oracle](crate::oracle).
 
 use crate::cli::{Cli, json, output};
 use crate::data::{Log, Row, synthetic};
@@ -17,53 +17,42 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
-/// The journey.
 pub const JOURNEY: &str = "examples/loan/journey.yaml";
-/// How the rows of the file become signals.
+/// The mapping from rows to signals.
 pub const MAP: &str = "examples/loan/map.toml";
 /// The path definition of the example.
 const PATHS: &str = "examples/loan/paths.yaml";
-/// The source that the map gives to the signals.
+/// The signal source that the mapping sets.
 const SOURCE: &str = "bank";
-/// Of the synthetic log that the stories import.
+/// The seed of the synthetic log.
 const SEED: u64 = 2012;
 /// Longer than any import takes on a slow machine.
 const IMPORT: Duration = Duration::from_secs(400);
-/// Customers that are read at the same time.
+/// How many customers are read concurrently.
 const READERS: usize = 16;
 
-/// Some of the applications, in a file of their own, with what must come of them.
+/// A temporary file of applications, with its expected results.
 pub struct Part {
-    /// Its rows, in order.
     pub rows: Vec<Row>,
     /// The file that is imported.
     pub file: PathBuf,
-    /// What the table gives.
+    /// The oracle's results.
     pub expected: Expected,
     _folder: tempfile::TempDir,
 }
 
 impl Part {
-    /// One application in `parts` of the bank's; 1: all.
-    ///
-    /// # Errors
-    /// When the loan file is absent, or there is no room for this one.
+    /// Samples one in every `parts` of the bank's applications. Fails if the loan file is missing.
     pub fn of_bank(parts: u64) -> Result<Part> {
         Part::of(Log::part_of_loan(parts)?)
     }
 
     /// A fixed set of synthetic applications, of about six rows each. `SOJOURN_LOAD` multiplies their number.
-    ///
-    /// # Errors
-    /// When there is no room for the file.
     pub fn synthetic(applications: u32) -> Result<Part> {
         Part::of(synthetic::log(SEED, scaled(applications as usize) as u32))
     }
 
     /// All rows of a log.
-    ///
-    /// # Errors
-    /// When there is no room for the file, or a row has a time that is none.
     pub fn of(log: Log) -> Result<Part> {
         let folder = tempfile::tempdir()?;
         let file = folder.path().join("part.csv");
@@ -76,16 +65,13 @@ impl Part {
         })
     }
 
-    /// How many receipts there are when chance says so: in the first two thirds of the rows.
+    /// Picks a random row in the first two thirds of the file.
     pub fn somewhere(&self, chance: &mut rand::rngs::StdRng) -> u64 {
         chance.random_range(50..self.rows.len() as u64 * 2 / 3)
     }
 }
 
-/// Publishes the journey; every shard decides with it then.
-///
-/// # Errors
-/// When it is refused, with its message.
+/// Publishes the loan journey, which is then live on every shard.
 pub async fn publish(cli: &Cli) -> Result<()> {
     let output = cli.run(["journey", "publish", JOURNEY]).await?;
     ensure!(
@@ -96,10 +82,7 @@ pub async fn publish(cli: &Cli) -> Result<()> {
     Ok(())
 }
 
-/// The command that imports a file in its own order, as rows are reported.
-///
-/// # Errors
-/// When the binary cannot be built.
+/// Builds the command that imports the rows in file order.
 pub fn import(cli: &Cli, file: &Path, patience: &str) -> Result<Command> {
     let mut command = cli.command(["--json", "signal", "import"])?;
     command
@@ -109,20 +92,15 @@ pub fn import(cli: &Cli, file: &Path, patience: &str) -> Result<Command> {
     Ok(command)
 }
 
-/// Imports a file from its beginning, whatever was imported before, and gives the summary.
-///
-/// # Errors
-/// When the command gives none.
+/// Imports a whole file without resuming, and returns the summary.
 pub async fn import_whole(cli: &Cli, file: &Path) -> Result<serde_json::Value> {
     let mut command = import(cli, file, "60s")?;
     command.arg("--no-resume");
     json(&output(command).await?)
 }
 
-/// The counts of a summary: `fates` as they came, or `first_fates`, in which a duplicate counts as its first answer.
-///
-/// # Errors
-/// Naming the count that is not what the table gives.
+/// Checks an import summary against the oracle. `of` is `fates`, or `first_fates`, in which a duplicate counts as its original
+/// outcome.
 pub fn check_fates(summary: &serde_json::Value, of: &str, expected: &Expected) -> Result<()> {
     ensure!(
         summary["failed"] == 0,
@@ -152,10 +130,7 @@ pub fn check_fates(summary: &serde_json::Value, of: &str, expected: &Expected) -
     Ok(())
 }
 
-/// The summary of a second import of the same file: all are duplicates with their first answers, except signals of no customer.
-///
-/// # Errors
-/// Naming the count that is another.
+/// Checks the summary of a repeated import: every row that matched a customer is a duplicate with its original outcome.
 pub fn check_again(summary: &serde_json::Value, expected: &Expected) -> Result<()> {
     let kept = expected.rows.len() as u64 - expected.fate("no_match");
     ensure!(
@@ -166,10 +141,7 @@ pub fn check_again(summary: &serde_json::Value, expected: &Expected) -> Result<(
     check_fates(summary, "first_fates", expected)
 }
 
-/// Counts exact, means within 1 ms, medians within 1 %.
-///
-/// # Errors
-/// Naming the figure that is not what the table gives.
+/// Checks a report against the oracle. Counts must be exact, means within 1 ms and medians within 1%.
 pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<()> {
     ensure!(
         report["journey"] == "loan",
@@ -259,19 +231,12 @@ pub fn check_report(report: &serde_json::Value, expected: &Expected) -> Result<(
     Ok(())
 }
 
-/// The report of the journey.
-///
-/// # Errors
-/// When the command gives none.
 pub async fn report(cli: &Cli) -> Result<serde_json::Value> {
     json(&cli.run(["--json", "journey", "report", "loan"]).await?)
 }
 
-/// The paths that a server has are those that the file gives offline, to the last digit. Of applications that began before the
-/// log nothing is kept, for no journey and no path definition asks for them.
-///
-/// # Errors
-/// Naming the report that differs.
+/// Checks that the server's path reports equal those computed offline from the file. Applications that predate the log are left
+/// out, because no journey or path definition makes the server store them.
 pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
     let text = std::fs::read_to_string(file)?;
     let application = |row: &str| row.split(',').nth(2).unwrap_or_default().to_owned();
@@ -283,7 +248,7 @@ pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
             writeln!(known, "{row}")?;
         }
     }
-    // the second time with stages that ask for the data of signals, and for several of them
+    // The definition's stages test the signals' data, and combine several signals.
     for flags in [&[][..], &["--definition", PATHS]] {
         let asked = [&["path", "report"][..], flags].concat();
         let mut offline = cli.command(&asked)?;
@@ -303,10 +268,7 @@ pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
     Ok(())
 }
 
-/// The paths of stages are those of the table.
-///
-/// # Errors
-/// Naming the figure that differs.
+/// Checks the journey's stage paths against the oracle.
 pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
     let found = json(&cli.run(["path", "report", "--stages-of", "loan"]).await?)?;
     let counted = |report: &serde_json::Value| -> BTreeMap<String, u64> {
@@ -354,7 +316,7 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
             "in {stage}: {dwell}, the table gives {sum} µs"
         );
     }
-    // the same executions are found by where they went
+    // Filtering executions by transition must agree too.
     let went = |from: &str, to: &str| {
         let all = expected.applications.values();
         let so = all.filter(|stays| {
@@ -376,10 +338,7 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
     Ok(())
 }
 
-/// Every customer is where the table says; every `every`th application's timeline says the same, each thing once.
-///
-/// # Errors
-/// Naming who is elsewhere or took another path.
+/// Checks the number of executions in each stage against the oracle, and one timeline in `every`.
 pub async fn check_places(client: &Client, expected: &Expected, every: usize) -> Result<()> {
     let found = figures(client, "loan").await?;
     ensure!(
@@ -416,16 +375,13 @@ pub async fn check_places(client: &Client, expected: &Expected, every: usize) ->
     Ok(())
 }
 
-/// Every `every`th row has its receipt still, and that says what the table says.
-///
-/// # Errors
-/// Naming the row whose receipt is gone or says something else.
+/// Checks that one row in `every` still has a receipt, with the outcome that the oracle expects.
 pub async fn check_receipts(client: &Client, part: &Part, every: usize) -> Result<()> {
     let rows = part.rows.iter().zip(&part.expected.rows).step_by(every);
     futures::stream::iter(rows)
         .map(|(row, fate)| async move {
             if *fate == "no_match" {
-                // answered and counted, not recorded
+                // Such a signal is counted, but not stored.
                 return Ok(());
             }
             let who = Identifier::new("application_id", &row.application);
@@ -444,24 +400,17 @@ pub async fn check_receipts(client: &Client, part: &Part, every: usize) -> Resul
         .await
 }
 
-/// An import that runs beside the story; dropped, it is killed.
+/// A background import, which is killed when dropped.
 pub struct Importing(tokio::process::Child);
 
 impl Importing {
-    /// Begins it.
-    ///
-    /// # Errors
-    /// When it cannot be started.
     pub fn start(mut command: Command) -> Result<Importing> {
         command.stdout(Stdio::piped()).stderr(Stdio::piped());
         let mut command = tokio::process::Command::from(command);
         Ok(Importing(command.kill_on_drop(true).spawn()?))
     }
 
-    /// Waits until so many receipts have been `given`.
-    ///
-    /// # Errors
-    /// When the import ends before, or it takes too long.
+    /// Waits until `given` reports this many receipts. Fails if the import ends first.
     pub async fn reached(
         &mut self,
         receipts: u64,
@@ -477,10 +426,7 @@ impl Importing {
         .await
     }
 
-    /// Still under way?
-    ///
-    /// # Errors
-    /// When it has ended.
+    /// Fails if the import has already ended.
     pub fn goes_on(&mut self) -> Result<()> {
         match self.0.try_wait()? {
             None => Ok(()),
@@ -488,10 +434,7 @@ impl Importing {
         }
     }
 
-    /// Waits for its end.
-    ///
-    /// # Errors
-    /// When it takes too long.
+    /// Waits for the import to finish.
     pub async fn output(self) -> Result<Output> {
         Ok(tokio::time::timeout(IMPORT, self.0.wait_with_output()).await??)
     }

@@ -8,12 +8,12 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// One message that arrived.
+/// A received message.
 #[derive(Clone, Debug, Default)]
 pub struct Mail {
-    /// To whom the relay was asked to bring it.
+    /// The envelope recipient.
     pub to: String,
-    /// All that it holds.
+    /// The headers and body.
     pub raw: String,
     /// When the relay was about to accept the recipient. Until then the sender could still call the message off.
     pub offered: Option<Instant>,
@@ -31,7 +31,7 @@ pub enum Step {
 }
 
 impl Mail {
-    /// A header; empty: there is none.
+    /// A header's value, or an empty string if it is missing.
     pub fn header(&self, name: &str) -> String {
         let parsed = mailparse::parse_headers(self.raw.as_bytes());
         let value = parsed.ok().and_then(|(headers, _)| {
@@ -43,7 +43,7 @@ impl Mail {
         value.unwrap_or_default()
     }
 
-    /// The part of a media type, such as `text/html`; empty: there is none.
+    /// The body of the part with this media type, or an empty string if there is none.
     pub fn part(&self, media: &str) -> String {
         let parsed = mailparse::parse_mail(self.raw.as_bytes());
         let body = parsed.ok().and_then(|mail| {
@@ -63,16 +63,16 @@ struct Inner {
     greetings: Vec<String>,
     /// How long the relay takes to accept a message.
     delay: Duration,
-    /// The step at which it stops replying for now.
+    /// The step at which replies are currently withheld.
     stalled: watch::Sender<Option<Step>>,
-    /// How many connections wait there.
+    /// The number of connections that are waiting at that step.
     waiting: usize,
     hangs_up: bool,
-    /// The most messages in any second, and when the latest ones were accepted.
+    /// The limit on messages per second, and when the latest ones were accepted.
     quota: Option<(usize, Vec<Instant>)>,
 }
 
-/// The relay; it ends when it is dropped.
+/// The relay, which stops when it is dropped.
 pub struct MailRelay {
     address: String,
     inner: Arc<Mutex<Inner>>,
@@ -86,10 +86,7 @@ impl Drop for MailRelay {
 }
 
 impl MailRelay {
-    /// Listens on a free port, or on this one.
-    ///
-    /// # Errors
-    /// When it cannot be had.
+    /// Listens on this port, or on a free one if it is 0.
     pub async fn listen(port: u16) -> Result<MailRelay> {
         let listener = TcpListener::bind(("127.0.0.1", port)).await?;
         let address = listener.local_addr()?.to_string();
@@ -97,7 +94,7 @@ impl MailRelay {
         let shared = inner.clone();
         let task = tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
-                // a client that goes away is none of its business
+                // Errors from clients that disconnect are ignored.
                 tokio::spawn(talk(stream, shared.clone()));
             }
         });
@@ -112,12 +109,11 @@ impl MailRelay {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Where it listens, as the configuration has it.
+    /// The value for the `email.relay` setting.
     pub fn url(&self) -> String {
         format!("smtp://{}", self.address)
     }
 
-    /// Its port.
     pub fn port(&self) -> u16 {
         let port = self.address.rsplit(':').next();
         port.and_then(|port| port.parse().ok()).unwrap_or_default()
@@ -128,7 +124,7 @@ impl MailRelay {
         self.refuse_at(Step::Recipient, prefix, reply);
     }
 
-    /// The same at any step. Only the empty prefix matches at [`Step::Sender`].
+    /// Like [`MailRelay::refuse`], but at any step. Only the empty prefix matches at [`Step::Sender`].
     pub fn refuse_at(&self, step: Step, prefix: &str, reply: &str) {
         self.inner()
             .refused
@@ -170,7 +166,7 @@ impl MailRelay {
         self.inner().asked.clone()
     }
 
-    /// The name that each connection greeted with.
+    /// The `EHLO` name of each connection.
     pub fn greetings(&self) -> Vec<String> {
         self.inner().greetings.clone()
     }
@@ -180,7 +176,7 @@ impl MailRelay {
         self.inner().got.len()
     }
 
-    /// What has arrived, in order.
+    /// The accepted messages, in order of arrival.
     pub fn got(&self) -> Vec<Mail> {
         self.inner().got.clone()
     }
@@ -234,7 +230,7 @@ async fn talk(mut stream: TcpStream, inner: Arc<Mutex<Inner>>) -> Result<()> {
                     if line == "." {
                         break;
                     }
-                    // a dot at the beginning of a line was doubled
+                    // Undo SMTP's dot-stuffing.
                     mail.raw.push_str(line.strip_prefix('.').unwrap_or(&line));
                     mail.raw.push_str("\r\n");
                 }

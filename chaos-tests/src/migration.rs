@@ -62,9 +62,9 @@ pub struct Timings {
     pub duration: Duration,
     /// The p99 latency of signals before the migration.
     pub quiet: Duration,
-    /// The same during the migration, until the kill.
+    /// The p99 latency during the migration, until the kill.
     pub migrating: Duration,
-    /// The same for the whole migration, including the failover and the node's restart.
+    /// The p99 latency of the whole migration, including the failover and the node's restart.
     pub with_kill: Duration,
 }
 

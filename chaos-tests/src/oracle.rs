@@ -1,11 +1,11 @@
-//! What must come of the loan applications, worked out from the table of the journey and nothing else: no code of the
-//! rules, no expression, no event. If this and a server agree, they agree for different reasons.
+//! Computes the expected results of the loan journey from a plain transition table. It shares no code with the server, so the two
+//! are unlikely to share a bug.
 
 use crate::data::Row;
 use anyhow::{Context, Result};
 use std::collections::{BTreeMap, HashMap};
 
-/// The transitions: in this stage, this event leads to that stage.
+/// Each transition's source stage, event and target stage.
 const TRANSITIONS: &[(&str, &str, &str)] = &[
     ("submitted", "A_PARTLYSUBMITTED", "partly_submitted"),
     ("submitted", "A_DECLINED", "declined"),
@@ -27,46 +27,43 @@ const TRANSITIONS: &[(&str, &str, &str)] = &[
     ("offer_returned", "A_DECLINED", "declined"),
     ("offer_returned", "A_CANCELLED", "cancelled"),
 ];
-/// The ends and their outcomes.
+/// The end stages and their outcomes.
 const ENDS: &[(&str, &str)] = &[
     ("approved", "converted"),
     ("declined", "lost"),
     ("cancelled", "lost"),
 ];
-/// The event that begins, and where.
+/// The entry event and the first stage.
 const ENTRY: (&str, &str) = ("A_SUBMITTED", "submitted");
 
-/// One stay in a stage: the stage, and when it began, in microseconds.
+/// A visit's stage and start time, in microseconds.
 pub type Stay = (String, i64);
 
-/// What must come of the whole.
+/// The expected results of importing a log.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Expected {
-    /// Rows by fate; a repeated one is a `duplicate`.
+    /// The number of rows per outcome. A repeated row is a `duplicate`.
     pub fates: BTreeMap<String, u64>,
-    /// The same, where a repeated row has the fate of the first.
+    /// Like `fates`, but a repeated row counts as its original outcome.
     pub first_fates: BTreeMap<String, u64>,
-    /// Customers by stage, ended ones in their end.
+    /// The number of customers in each stage, including end stages.
     pub here: BTreeMap<String, u64>,
-    /// Visits begun by stage.
+    /// The number of visits to each stage.
     pub entered: BTreeMap<String, u64>,
     /// How long completed visits lasted, by stage, in microseconds, sorted.
     pub stays: BTreeMap<String, Vec<i64>>,
-    /// (outcome, stage) of those that ended.
+    /// The number of ended executions, by outcome and stage.
     pub outcomes: BTreeMap<(String, String), u64>,
-    /// Moves by (from, to).
+    /// The number of transitions, by source and target stage.
     pub flows: BTreeMap<(String, String), u64>,
-    /// The stays of every application, in order.
+    /// Each application's visits, in order.
     pub applications: BTreeMap<String, Vec<Stay>>,
-    /// The fate of each row, in order; of a repeated one that of the first.
+    /// Each row's outcome, in order. A repeated row has its original outcome.
     pub rows: Vec<&'static str>,
 }
 
 impl Expected {
-    /// Walks all rows in the order of the file.
-    ///
-    /// # Errors
-    /// When a row has a time that is none.
+    /// Replays the rows in file order.
     pub fn of(rows: &[Row]) -> Result<Expected> {
         let mut all = Expected::default();
         let mut known: HashMap<(&str, &str), &'static str> = HashMap::new();
@@ -76,7 +73,7 @@ impl Expected {
                 Some(first) => (*first, "duplicate"),
                 None => {
                     let fate = all.row(row)?;
-                    // of what concerns no customer nothing is kept: it is decided again
+                    // A signal that matches no customer is not stored, so a repeat is processed again.
                     if fate != "no_match" {
                         known.insert(event, fate);
                     }
@@ -137,18 +134,18 @@ impl Expected {
         self.stays
             .entry(stage.clone())
             .or_default()
-            // nobody stays for less than no time: the event may be reported late
+            // A late event must not make the duration negative.
             .push((now - since).max(0));
         *self.flows.entry((stage, (*to).to_owned())).or_default() += 1;
         Ok("moved")
     }
 
-    /// How many rows had this fate; of repeated ones only the first.
+    /// The number of rows with this outcome. Repeats count only as `duplicate`.
     pub fn fate(&self, fate: &str) -> u64 {
         self.fates.get(fate).copied().unwrap_or_default()
     }
 
-    /// How many stages there are in the table, ends included.
+    /// The sorted names of all stages, including end stages.
     pub fn stages() -> Vec<&'static str> {
         let mut names: Vec<&str> = TRANSITIONS
             .iter()
@@ -159,7 +156,7 @@ impl Expected {
         names
     }
 
-    /// The events that lead out of a stage, and where to, in order of precedence.
+    /// The event and target of each transition from a stage, in order of precedence.
     pub fn ways_out(stage: &str) -> Vec<(&'static str, &'static str)> {
         TRANSITIONS
             .iter()
@@ -182,14 +179,14 @@ impl Expected {
         all
     }
 
-    /// Mean of completed visits in seconds.
+    /// The mean duration of a stage's completed visits, in seconds.
     pub fn mean(&self, stage: &str) -> Option<f64> {
         let stays = self.stays.get(stage).filter(|s| !s.is_empty())?;
         let sum: i128 = stays.iter().map(|s| i128::from(*s)).sum();
         Some(sum as f64 / stays.len() as f64 / 1e6)
     }
 
-    /// The two values between which a median may lie, in seconds: equal but for an even number of visits.
+    /// The lower and upper median duration, in seconds. They can differ only for an even number of visits.
     pub fn median(&self, stage: &str) -> Option<(f64, f64)> {
         let stays = self.stays.get(stage).filter(|s| !s.is_empty())?;
         let at = |i: usize| stays[i] as f64 / 1e6;

@@ -1,8 +1,7 @@
-//! Which node claims to own what, asked of every node again and again while a story runs: within one term a shard has one
-//! owner, and a node that has succeeded it is never succeeded by it.
+//! Polls every node during a test, to check that a shard has only one owner at a time within a term.
 //!
-//! Openraft 0.9 may elect a second leader in a term, of a higher node id, once the first has none of the majority left; so
-//! two owners in one term are wrong when the lower one says so after the higher one did.
+//! Openraft 0.9 may elect a second leader with a higher node ID in the same term, once the first has lost its majority. Two
+//! claims in one term are therefore a violation only if the lower ID's comes after the higher one's.
 
 use crate::cluster::{service, status};
 use anyhow::{Result, bail};
@@ -11,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 
-/// The pause between two questions to one node. A term lasts for a lease at least, which is 400 ms.
+/// The polling interval. A term lasts for at least one lease, which is 400 ms.
 const AGAIN: Duration = Duration::from_millis(100);
 
 /// When a node first claimed to own a shard in a term.
@@ -24,16 +23,16 @@ struct OwnerObservations {
     wrong: Vec<String>,
 }
 
-/// What an auditor saw.
+/// The amount of evidence that an auditor collected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Audit {
-    /// Answers of nodes.
+    /// The number of status responses.
     pub answers: u64,
-    /// Different (shard, term) that had an owner.
+    /// The number of distinct pairs of shard and term that had an owner.
     pub terms: usize,
 }
 
-/// Asks until it is dropped or finished.
+/// Polls nodes until it is finished or dropped.
 pub struct Auditor {
     seen: Arc<Mutex<OwnerObservations>>,
     asking: JoinSet<()>,
@@ -41,10 +40,7 @@ pub struct Auditor {
 }
 
 impl Auditor {
-    /// Begins to ask the nodes at these addresses; those that do not answer are asked again.
-    ///
-    /// # Errors
-    /// When one is no address.
+    /// Starts polling the nodes at these addresses, whether or not they respond.
     pub fn of(urls: impl IntoIterator<Item = String>) -> Result<Auditor> {
         let mut auditor = Auditor::every(AGAIN);
         for url in urls {
@@ -53,7 +49,7 @@ impl Auditor {
         Ok(auditor)
     }
 
-    /// One that asks no node yet, and then every so often.
+    /// Creates an auditor with this polling interval and no nodes.
     pub fn every(pause: Duration) -> Auditor {
         Auditor {
             seen: Arc::new(Mutex::new(OwnerObservations::default())),
@@ -62,10 +58,7 @@ impl Auditor {
         }
     }
 
-    /// Asks the node at this address, too.
-    ///
-    /// # Errors
-    /// When it is none.
+    /// Starts polling another node.
     pub fn also(&mut self, url: &str) -> Result<()> {
         let mut node = service(url)?;
         let (seen, pause) = (self.seen.clone(), self.pause);
@@ -76,7 +69,7 @@ impl Auditor {
                     let mut seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
                     seen.answers += 1;
                     for shard in &answer.shards {
-                        // only of itself a node knows it for sure
+                        // A node is authoritative only about its own role.
                         let itself = shard.replicas.iter().find(|r| r.node == answer.node);
                         if itself.is_some_and(|r| r.role == "owner") {
                             seen.claims((shard.shard, shard.term), answer.node, asked);
@@ -89,10 +82,7 @@ impl Auditor {
         Ok(())
     }
 
-    /// Ends it.
-    ///
-    /// # Errors
-    /// Naming the shard and the term that two nodes owned; when no node ever owned anything.
+    /// Stops polling. Fails if claims conflicted, or if no owner was ever seen.
     pub fn finish(self) -> Result<Audit> {
         drop(self.asking);
         let seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
@@ -113,7 +103,7 @@ impl Auditor {
 }
 
 impl OwnerObservations {
-    /// A node, asked at `asked`, claimed to own a shard in a term.
+    /// Records a claim to a shard and term, from a request that was sent at `asked`.
     fn claims(&mut self, of: (u32, u64), node: u64, asked: Instant) {
         let claims = self.claims.entry(of).or_default();
         let higher = claims

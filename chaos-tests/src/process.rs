@@ -1,4 +1,4 @@
-//! A server as a process of its own: started, asked, killed, started again on the same data.
+//! Runs a server as a child process, which tests can query, kill and restart on the same data.
 
 pub mod mishaps;
 mod startup;
@@ -21,13 +21,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
-/// How long a start may take, recovery and a slow build included.
+/// The start-up timeout, which allows for recovery in a debug build.
 const START: Duration = Duration::from_secs(60);
-/// How long a stop may take: what is in flight is answered, and a last checkpoint is made.
+/// The shutdown timeout, which allows for requests in flight and a final checkpoint.
 pub const STOP: Duration = Duration::from_secs(20);
-/// Lines of its standard error that are kept for the report of a failure.
+/// How many lines of stderr are kept for failure messages.
 const LINES: usize = 400;
-/// The file beside its data with all of its standard error.
+/// The file next to the data directory that receives all of stderr.
 const STDERR: &str = "stderr.log";
 
 /// Where a server listens.
@@ -42,11 +42,11 @@ pub struct Addresses {
 }
 
 impl Addresses {
-    /// Whichever ports are free at a loopback address that no one else uses (on Linux all of 127/8 is loopback): the ports
-    /// that a server leaves while it is dead are not given to another story's process, and it finds them again.
+    /// Any free ports on a random loopback address (all of 127/8 on Linux). With its own address, a stopped server does not lose
+    /// its ports to another test.
     pub fn free() -> Addresses {
         let [a, b, c] = rand::random::<[u8; 3]>();
-        // 127.0/16 is in common use
+        // Avoid 127.0/16, which other programs use.
         let any = SocketAddr::from(([127, a.max(1), b, c.clamp(1, 254)], 0));
         Addresses {
             grpc: any,
@@ -59,17 +59,17 @@ impl Addresses {
 /// How a server is started.
 #[derive(Clone, Debug)]
 pub struct Setup {
-    /// How many shards, at the first start.
+    /// The number of shards in a new cluster.
     pub shards: u16,
-    /// Further environment variables.
+    /// Additional environment variables.
     pub env: Vec<(String, String)>,
-    /// The peer addresses of a cluster to join; none: it begins one.
+    /// The peer addresses of a cluster to join. Without any, the server creates one.
     pub join: Vec<String>,
-    /// Where it listens at its first start, unless at an address of its own; afterwards it keeps what it had.
+    /// The listen addresses, which default to [`Addresses::free`]. Restarts keep them.
     pub addresses: Option<Addresses>,
-    /// The host that it advertises to the others, when that is another one.
+    /// The host to advertise, if it differs from the listen address.
     pub advertise: Option<String>,
-    /// Another binary than this work tree's: another version.
+    /// A binary to run instead of this build, such as an earlier release.
     pub binary: Option<PathBuf>,
     /// Whether the test can shift its clock and make its disk fail, through [`Server::faults`].
     pub faults: bool,
@@ -84,10 +84,10 @@ impl Default for Setup {
             addresses: None,
             advertise: None,
             faults: false,
-            // test machines are small: what is tested about a full disk is tested on purpose elsewhere
+            // Test machines have little free space. Full disks have their own tests.
             env: vec![
                 ("SOJOURN_LIMITS__DISK_FREE_MIN".into(), "1048576".into()),
-                // what is kept for the report of a failure is what went wrong
+                // Keep the log in failure messages relevant.
                 ("SOJOURN_LOG".into(), "warn,openraft=error".into()),
             ],
         }
@@ -113,14 +113,13 @@ impl Setup {
         self
     }
 
-    /// With one more environment variable.
     pub fn env(mut self, key: &str, value: &str) -> Setup {
         self.env.push((key.into(), value.into()));
         self
     }
 }
 
-/// What a process wrote to its standard error.
+/// The last lines of a server's stderr.
 #[derive(Clone, Default)]
 struct Stderr(Arc<Mutex<VecDeque<String>>>);
 
@@ -139,14 +138,14 @@ impl Stderr {
     }
 }
 
-/// A server with its data folder. Dropped, it is killed.
+/// A server and its data directory. Dropping it kills the process.
 pub struct Server {
     setup: Setup,
     folder: tempfile::TempDir,
     running: Option<LiveProcess>,
-    /// Kept over restarts, so that a client that goes on finds it again.
+    /// Kept across restarts, so that existing clients can reconnect.
     addresses: Addresses,
-    /// What it called itself last.
+    /// The node ID that it last printed.
     node: u64,
     stderr: Stderr,
     faults: Option<Faults>,
@@ -154,23 +153,20 @@ pub struct Server {
 
 struct LiveProcess {
     child: Child,
-    /// What it says of itself; taken once it has.
+    /// Receives the node's ID and addresses. [`Server::listening`] takes it.
     startup: Option<oneshot::Receiver<Startup>>,
 }
 
 impl Drop for LiveProcess {
     fn drop(&mut self) {
-        // ours, by its id; it may be gone already
+        // The process may already have exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
 impl Server {
-    /// One on an empty data folder that has not been started.
-    ///
-    /// # Errors
-    /// When there is no room for its folder.
+    /// Creates a stopped server with an empty data directory.
     pub fn new(setup: Setup) -> Result<Server> {
         let folder = tempfile::Builder::new()
             .prefix("sojourn-chaos-")
@@ -187,20 +183,14 @@ impl Server {
         })
     }
 
-    /// Starts one on an empty data folder; answers when it is ready.
-    ///
-    /// # Errors
-    /// When it does not start, with its standard error.
+    /// Starts a server with an empty data directory, and waits until it is ready.
     pub async fn start(setup: Setup) -> Result<Server> {
         let mut server = Server::new(setup)?;
         server.again().await?;
         Ok(server)
     }
 
-    /// Starts it again, on the same data and the same ports; answers when it is ready.
-    ///
-    /// # Errors
-    /// When it runs already, or does not start.
+    /// Starts a stopped server with the same data and ports. Returns how long it took to become ready.
     pub async fn again(&mut self) -> Result<Duration> {
         let begun = Instant::now();
         self.launch()?;
@@ -209,10 +199,7 @@ impl Server {
         Ok(begun.elapsed())
     }
 
-    /// Starts its process and waits for nothing.
-    ///
-    /// # Errors
-    /// When it runs already, or cannot be started.
+    /// Spawns the process without waiting. Fails if it is already running.
     pub fn launch(&mut self) -> Result<()> {
         if self.running.is_some() {
             bail!("the server runs already");
@@ -225,10 +212,7 @@ impl Server {
         Ok(())
     }
 
-    /// Waits until it has printed its id and where it listens.
-    ///
-    /// # Errors
-    /// When it ends before, or does not say so in time; it does not run then.
+    /// Waits until the server has printed its ID and addresses. After an error, it is no longer running.
     pub async fn listening(&mut self) -> Result<()> {
         let running = self.running.as_mut().context("the server does not run")?;
         let Some(startup) = running.startup.take() else {
@@ -258,10 +242,7 @@ impl Server {
         }
     }
 
-    /// Waits until it says that it is ready.
-    ///
-    /// # Errors
-    /// When it does not in time.
+    /// Waits until `/ready` succeeds.
     pub async fn ready(&self) -> Result<()> {
         let mut last = String::new();
         until("the server is ready", START, async || {
@@ -281,10 +262,7 @@ impl Server {
         .with_context(|| format!("{last}; its output:\n{}", self.stderr.text()))
     }
 
-    /// The command of a server on this data folder, with ports of its own.
-    ///
-    /// # Errors
-    /// When the binary cannot be built.
+    /// Builds the `sojourn serve` command for this server.
     pub fn command(&self) -> Result<Command> {
         let mut command = match &self.setup.binary {
             Some(other) => Command::new(other),
@@ -339,10 +317,10 @@ impl Server {
                     && let Some(sender) = sender.take()
                 {
                     let addresses = Addresses { grpc, http, peer };
-                    // the caller may have given up
+                    // The caller may have given up.
                     let _ = sender.send(Startup { node, addresses });
                 }
-                // to be read in the folder afterwards; a test does not fail by it
+                // The file is only for debugging, so a failed write must not fail the test.
                 let _ = writeln!(whole, "{line}");
                 kept.add(line);
             }
@@ -350,32 +328,27 @@ impl Server {
         Ok((child, startup))
     }
 
-    /// Its data folder.
     pub fn data(&self) -> PathBuf {
         self.folder.path().join("data")
     }
 
-    /// A folder of this test beside the data.
+    /// A temporary directory for the test's files. It also contains the data directory.
     pub fn scratch(&self) -> &Path {
         self.folder.path()
     }
 
-    /// The file with all of its standard error.
     pub fn stderr_file(&self) -> PathBuf {
         self.folder.path().join(STDERR)
     }
 
-    /// What may be made to fail in it.
-    ///
-    /// # Errors
-    /// When it was set up without.
+    /// The server's fault injector. Fails unless the setup enables faults.
     pub fn faults(&self) -> Result<&Faults> {
         self.faults
             .as_ref()
             .context("the server was set up without faults")
     }
 
-    /// Leaves its folder where it is when this is dropped: evidence. Returns where.
+    /// Keeps the server's directory for debugging, and returns its path.
     pub fn keep(&mut self) -> PathBuf {
         self.folder.disable_cleanup(true);
         self.folder.path().to_owned()
@@ -386,17 +359,17 @@ impl Server {
         format!("http://{}", self.addresses.grpc)
     }
 
-    /// Where it listens, or last did.
+    /// The current or most recent listen addresses.
     pub fn addresses(&self) -> Addresses {
         self.addresses
     }
 
-    /// The id of its node; 0 before it has printed one.
+    /// The node ID, or 0 until the server has printed one.
     pub fn node(&self) -> u64 {
         self.node
     }
 
-    /// Its process, while it runs.
+    /// The process ID, if the server is running.
     pub fn process(&self) -> Option<u32> {
         self.running.as_ref().map(|r| r.child.id())
     }
@@ -406,10 +379,7 @@ impl Server {
         self.running.is_some()
     }
 
-    /// Empties its data folder, as when a disk is replaced. From then on it joins the cluster at `seeds`.
-    ///
-    /// # Errors
-    /// When it runs, or the folder cannot be removed.
+    /// Wipes a stopped server's data, as if its disk were replaced. It joins `seeds` at its next start.
     pub fn lose_disk(&mut self, seeds: Vec<String>) -> Result<()> {
         if self.running.is_some() {
             bail!("the server runs: its disk cannot be taken");
@@ -424,30 +394,23 @@ impl Server {
         self.setup.binary = binary;
     }
 
-    /// Its standard error, over all its starts.
+    /// The last lines of its stderr, across restarts.
     pub fn stderr(&self) -> String {
         self.stderr.text()
     }
 
-    /// A client of it that waits for it within each call's deadline.
-    ///
-    /// # Errors
-    /// Never for an address that a server printed.
+    /// A client that connects lazily, and waits for the server until each call's deadline.
     pub fn client(&self) -> Result<Client> {
         Ok(Client::builder(self.url())
             .deadline(Duration::from_secs(20))
             .connect_lazy()?)
     }
 
-    /// Where HTTP listens.
     pub fn http_address(&self) -> SocketAddr {
         self.addresses.http
     }
 
-    /// A GET at its HTTP port: status and body.
-    ///
-    /// # Errors
-    /// When it does not answer.
+    /// Sends a GET request, and returns the status and body.
     pub async fn http(&self, path: &str) -> Result<(u16, String)> {
         if self.running.is_none() {
             bail!("the server does not run");
@@ -455,10 +418,7 @@ impl Server {
         ask(self.addresses.http, path).await
     }
 
-    /// How many receipts it has given since it started.
-    ///
-    /// # Errors
-    /// When it does not answer.
+    /// How many receipts the server has issued since it started.
     pub async fn receipts(&self) -> Result<u64> {
         let (_, text) = self.http("/metrics").await?;
         Ok(text
@@ -488,17 +448,14 @@ impl Server {
         .await
     }
 
-    /// Whether the process still runs.
+    /// Whether the process is still alive.
     pub fn lives(&mut self) -> bool {
         self.running
             .as_mut()
             .is_some_and(|r| matches!(r.child.try_wait(), Ok(None)))
     }
 
-    /// kill -9, and waits until it is gone.
-    ///
-    /// # Errors
-    /// When it does not run.
+    /// Sends SIGKILL, and waits for the process to exit.
     pub fn kill(&mut self) -> Result<()> {
         let mut running = self.running.take().context("the server does not run")?;
         running.child.kill()?;
@@ -506,33 +463,24 @@ impl Server {
         Ok(())
     }
 
-    /// SIGTERM, without waiting.
-    ///
-    /// # Errors
-    /// When it does not run.
+    /// Sends SIGTERM without waiting.
     pub fn terminate(&self) -> Result<()> {
         self.signal("TERM")
     }
 
-    /// Stops its clock: it does nothing until it is [resumed](Server::resume), and does not know of it.
-    ///
-    /// # Errors
-    /// When it does not run.
+    /// Freezes the process with SIGSTOP until it is [resumed](Server::resume).
     pub fn pause(&self) -> Result<()> {
         self.signal("STOP")
     }
 
-    /// Lets a paused one go on.
-    ///
-    /// # Errors
-    /// When it does not run.
+    /// Sends SIGCONT.
     pub fn resume(&self) -> Result<()> {
         self.signal("CONT")
     }
 
     fn signal(&self, name: &str) -> Result<()> {
         let process = self.process().context("the server does not run")?;
-        // std can only kill; the shell's own `kill` needs no package
+        // The standard library can send only SIGKILL, and the shell's built-in `kill` is always available.
         let sent = Command::new("sh")
             .args(["-c", &format!("kill -{name} {process}")])
             .status()?;
@@ -542,10 +490,7 @@ impl Server {
         Ok(())
     }
 
-    /// Waits until it has ended by itself.
-    ///
-    /// # Errors
-    /// When it has not within `within`.
+    /// Waits up to `within` for the process to exit.
     pub async fn ended(&mut self, within: Duration) -> Result<ExitStatus> {
         let running = self.running.as_mut().context("the server does not run")?;
         let status = until("the server ends", within, async || {
@@ -557,47 +502,34 @@ impl Server {
         Ok(status)
     }
 
-    /// SIGTERM, and waits until it has ended.
-    ///
-    /// # Errors
-    /// When it has not in time.
+    /// Sends SIGTERM, and waits for the process to exit.
     pub async fn stop(&mut self) -> Result<ExitStatus> {
         self.terminate()?;
         self.ended(STOP).await
     }
 
-    /// kill -9 and start again.
-    ///
-    /// # Errors
-    /// When it does not come back.
+    /// Kills the server with SIGKILL and restarts it.
     pub async fn crash(&mut self) -> Result<()> {
         self.kill()?;
         self.again().await.map(drop)
     }
 
-    /// The CLI against it.
     pub fn commands(&self) -> Cli {
         Cli::of(self.url())
     }
 
-    /// As [`Cli::command`].
-    ///
-    /// # Errors
-    /// When the binary cannot be built.
+    /// See [`Cli::command`].
     pub fn cli<I: AsRef<OsStr>>(&self, args: impl IntoIterator<Item = I>) -> Result<Command> {
         self.commands().command(args)
     }
 
-    /// As [`Cli::run`].
-    ///
-    /// # Errors
-    /// When it cannot be started.
+    /// See [`Cli::run`].
     pub async fn run<I: AsRef<OsStr>>(&self, args: impl IntoIterator<Item = I>) -> Result<Output> {
         self.commands().run(args).await
     }
 }
 
-/// What a server says of itself when it listens.
+/// The ID and addresses that a server prints at start-up.
 struct Startup {
     node: u64,
     addresses: Addresses,

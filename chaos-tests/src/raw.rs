@@ -1,4 +1,4 @@
-//! Calls with bytes that no honest client would send: gRPC frames around whatever the test has made by hand.
+//! Makes gRPC calls with arbitrary bytes, so that tests can send malformed messages.
 
 use bytes::{Buf, BufMut, Bytes};
 use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
@@ -7,7 +7,7 @@ use tonic::metadata::AsciiMetadataValue;
 use tonic::transport::Channel;
 use tonic::{Request, Response, Status, Streaming};
 
-/// Takes bytes as they are and gives them as they come.
+/// A codec that passes bytes through unchanged.
 #[derive(Clone, Copy, Debug, Default)]
 struct AsIs;
 
@@ -46,10 +46,7 @@ impl Decoder for AsIs {
     }
 }
 
-/// One call: `method` as `/sojourn.v1.Signals/Send`.
-///
-/// # Errors
-/// What the server answered, or why it could not be reached.
+/// Makes a unary call. `method` is a path such as `/sojourn.v1.Signals/Send`.
 pub async fn unary(
     channel: Channel,
     method: &'static str,
@@ -85,10 +82,7 @@ pub async fn call_as(
     Ok(grpc.streaming(request, path, AsIs).await?.into_inner())
 }
 
-/// A call that streams in both directions.
-///
-/// # Errors
-/// As [`unary`].
+/// Makes a bidirectional streaming call.
 pub async fn stream(
     channel: Channel,
     method: &'static str,

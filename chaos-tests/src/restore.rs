@@ -1,13 +1,10 @@
-//! A new cluster from a backup or a folder, by the commands that an operator uses.
+//! Restores a cluster from a backup or a data directory, using the operator's commands.
 
 use crate::process::{Server, Setup};
 use anyhow::{Result, ensure};
 use serde_json::Value;
 
-/// Restores and starts it; answers it, suspended, with what `restore` has reported.
-///
-/// # Errors
-/// When either fails.
+/// Restores and starts a server, which stays suspended. Also returns the output of `restore`.
 pub async fn restored(from: &str, setup: Setup) -> Result<(Server, Value)> {
     let mut server = Server::new(setup)?;
     let summary = server
@@ -24,10 +21,7 @@ pub async fn restored(from: &str, setup: Setup) -> Result<(Server, Value)> {
     Ok((server, summary))
 }
 
-/// That the running shards of a restored cluster have the hashes that `backup now` has stated.
-///
-/// # Errors
-/// When one has not.
+/// Checks that the restored shards have the hashes that `backup now` reported.
 pub async fn has_hashes_of(server: &Server, backup: &Value) -> Result<()> {
     let verdict = server.client()?.cluster_verify(&[]).await?;
     let found: Vec<&str> = verdict

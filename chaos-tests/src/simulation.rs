@@ -1,9 +1,9 @@
-//! Simulated worlds: several nodes in one process, each with its own runtime, clock and disks, and one seed that decides
-//! everything. First everything goes wrong that the seed's plan says, then the faults end, and then all must work.
+//! Deterministic simulation of a cluster in one process. Each node has its own runtime, clock and disks, and one seed determines
+//! everything. A run injects the faults in its plan, ends them, and then requires the cluster to recover.
 //!
-//! What runs is the real thing of `cluster` (log, groups, checkpoints, snapshots, changes of members, transfers); disks and
-//! wires are simulated. What is replicated are lists ([`machine`]), or the node's own shards ([`shards`]). APIs and
-//! forwarding are not in these worlds: the real processes have them.
+//! The real `cluster` crate (log, groups, checkpoints, snapshots, membership changes and transfers) runs on simulated disks and a
+//! simulated network. It replicates either simple lists ([`machine`]) or the engine's [`shards`]. APIs and forwarding are tested
+//! only with real processes.
 
 pub mod clocks;
 pub mod elections;
@@ -33,45 +33,42 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A step of the world, in microseconds: what one node sends reaches another one in the next at the earliest.
+/// The length of a step, in microseconds. A message arrives in the next step at the earliest.
 const STEP: u64 = 5_000;
-/// How long before the liveness deadline a world starts checking at every step, in microseconds.
+/// How long before the liveness deadline to start checking at every step, in microseconds.
 const LAST_LOOKS: u64 = 3_000_000;
-/// What a client waits for an answer, at most.
+/// The timeout of a client's call.
 const PATIENCE: Duration = Duration::from_millis(1_500);
 /// Lists in each group.
 const LISTS: u64 = 3;
-/// How openraft 0.9 ends a group's task when a leader is deposed while it reads a snapshot: nothing is wrong with what the
-/// replica keeps, and the node opens it again (of the catalog it does not).
+/// The error with which openraft 0.9 stops a group if its leader is deposed while reading a snapshot. The data is intact, so a
+/// node reopens the replica, unless it is the catalog's.
 const RACE: &str = "when Read Snapshot(None): replication channel closed";
-/// A node opens a replica again that often at most, in microseconds (`node/runtime/src/membership/replica_manager.rs`).
+/// The minimum time between two reopenings of a replica, in microseconds, as in `node/runtime/src/membership/replica_manager.rs`.
 const REOPEN_AFTER: u64 = 10_000_000;
 
-/// How a world ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Nothing to complain about.
     Clean,
-    /// Something that must never be.
+    /// An invariant was violated.
     Safety(Vec<String>),
-    /// After the faults had ended, something did not work.
+    /// The cluster did not recover after the faults.
     Liveness(Vec<String>),
 }
 
-/// What happened in a world, in numbers.
+/// The statistics of a simulation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WorldCounts {
     /// Appends, signals or commands that were acknowledged.
     pub acknowledged: u64,
     /// Reads that were answered.
     pub reads: u64,
-    /// Calls of which it is unknown what became of them.
+    /// Calls with an unknown outcome.
     pub unknown: u64,
-    /// Calls that were refused.
     pub refused: u64,
-    /// Signals or commands that were sent again and got their first answer again.
+    /// Resent signals or commands that got their original receipt.
     pub again: u64,
-    /// Operators' commands that were done.
+    /// Operator commands that were applied.
     pub commands: u64,
     /// Timers that fired.
     pub fired: u64,
@@ -79,30 +76,27 @@ pub struct WorldCounts {
     pub settled: u64,
     /// Faults, by kind.
     pub faults: BTreeMap<&'static str, u64>,
-    /// Messages that arrived.
+    /// Network messages that were delivered.
     pub delivered: u64,
-    /// Messages that were lost.
+    /// Network messages that were dropped.
     pub lost: u64,
-    /// How long the world lasted, in its own milliseconds.
+    /// The simulated duration, in milliseconds.
     pub lasted: u64,
     /// A hash of everything that clients and replicas saw.
     pub digest: u64,
 }
 
-/// A world that has ended.
+/// The result of a simulation.
 #[derive(Clone, Debug)]
 pub struct Ended {
-    /// How.
     pub verdict: Verdict,
-    /// What happened in it.
     pub seen: WorldCounts,
 }
 
-/// A world.
 pub(crate) struct World {
     plan: Plan,
     dice: Dice,
-    /// What operators draw from.
+    /// A separate source of randomness for operator commands.
     operators: Dice,
     now: u64,
     net: Arc<Net>,
@@ -112,7 +106,7 @@ pub(crate) struct World {
     clients: Vec<Client>,
     next_id: u64,
     faults: BTreeMap<&'static str, u64>,
-    /// When replicas that had closed themselves were opened again.
+    /// When each replica was last reopened after closing itself.
     reopened: BTreeMap<(NodeId, GroupId), u64>,
     moves: moves::Moves,
     nemesis: nemesis::Nemesis,
@@ -121,34 +115,31 @@ pub(crate) struct World {
     batching: shards::batches::Operator,
     segmenting: shards::audiences::Clients,
     backups: Arc<parking_lot::Mutex<shards::backups::Backups>>,
-    /// Resumes that are still to be asked for, once the faults have ended.
+    /// How many resume commands remain to be sent after the faults.
     resumes: u64,
-    /// In a world of shards.
+    /// Present only when simulating shards.
     common: Option<shards::Common>,
 }
 
-/// A client: one call at a time.
+/// A client that makes one call at a time.
 #[derive(Default)]
 struct Client {
-    /// The call, the node, and which of its lives was asked.
+    /// The call in flight, its node and that node's incarnation.
     calling: Option<(Calling, NodeId, Option<u64>)>,
-    /// It calls again from then on.
+    /// The earliest time of its next call.
     rests_until: u64,
 }
 
-/// A call that is under way, by its number.
+/// The number of a call in flight.
 #[derive(Clone, Copy)]
 enum Calling {
     List(usize),
     Shard(usize),
 }
 
-/// Runs the world of a seed.
-///
-/// # Errors
-/// A node does not open, or a runtime cannot be made: a crash of the world, not a verdict about it.
+/// Runs a simulation. An error means that a node or its runtime could not start, so there is no verdict.
 pub fn run(plan: &Plan) -> Result<Ended> {
-    // everything that draws without being asked to draws from this
+    // Seed the thread-local randomness that the code under test uses.
     seed_thread(plan.seed);
     let mut world = World::begin(plan)?;
     let fault_phase = plan.fault_phase * 1_000;
@@ -252,7 +243,7 @@ impl World {
         *self.faults.entry(fault).or_default() += 1;
     }
 
-    /// One step: what has arrived is handed over, clients call, every node runs for a while.
+    /// Delivers messages, makes client calls, and runs each node for one [`STEP`].
     fn step(&mut self) {
         let paused: BTreeSet<NodeId> = self
             .nodes
@@ -297,7 +288,7 @@ impl World {
         }
     }
 
-    /// The node that owns a group, if one says so; the one with the highest term of several.
+    /// The node that claims to own a group. If several do, the highest term wins.
     fn owner(&self, group: GroupId) -> Option<NodeId> {
         self.nodes
             .values()
@@ -313,7 +304,7 @@ impl World {
             .map(|(_, node)| node)
     }
 
-    /// Clients that have nothing under way call.
+    /// Starts a call for each idle client.
     fn call(&mut self) {
         for at in 0..self.clients.len() {
             if let Some((call, node, life)) = self.clients[at].calling {
@@ -328,7 +319,7 @@ impl World {
                 continue;
             }
             let group = self.groups[self.dice.below(self.groups.len() as u64) as usize];
-            // mostly the owner; now and then a node that may only think that it is
+            // Usually call the owner, but sometimes a random node, which may be a stale owner.
             let node = match self.owner(group) {
                 Some(owner) if !self.dice.once_in(4) => owner,
                 _ => 1 + self.dice.below(self.plan.nodes),
@@ -367,7 +358,7 @@ impl World {
                 let until = Instant::now() + PATIENCE;
                 let answer = match replica.group.read_index(until).await {
                     Ok(_) => Answer::List(kept.read(list)),
-                    // a read changes nothing: whatever became of it
+                    // A read changes nothing, so any error counts as a refusal.
                     Err(_) => Answer::Refused,
                 };
                 record.end(call, clock(), answer);
@@ -394,7 +385,7 @@ impl World {
         Some(call)
     }
 
-    /// Ends all faults: every node runs, every wire is good, every disk takes everything.
+    /// Repairs the network and the disks, and starts every node.
     fn end_faults(&mut self) -> Result<()> {
         self.net.set_wires(Wires::GOOD);
         self.net.set_cut(BTreeSet::new());
@@ -420,7 +411,7 @@ impl World {
         Ok(())
     }
 
-    /// A node whose disk has refused has ended; it is started again.
+    /// Restarts the nodes that would have exited after a disk error.
     fn restart_failed(&mut self) -> Result<()> {
         let failed: Vec<NodeId> = self
             .nodes
@@ -437,15 +428,15 @@ impl World {
         Ok(())
     }
 
-    /// Whether to check liveness at this step. A world of shards reads all of its history to do so, and usually checks only
-    /// one step in twenty. The check needs a moment when no entry is in flight, which busy clients make rare, so near the
-    /// deadline every step is checked.
+    /// Whether to check liveness at this step. With shards, that reads all history, so usually only one step in twenty is
+    /// checked. The check needs a moment when no entry is in flight, which busy clients make rare, so near the deadline every
+    /// step is checked.
     fn looks(&self, quiet: u64, until: u64) -> bool {
         let is_sampled = (self.now / STEP).is_multiple_of(20) || self.now + LAST_LOOKS >= until;
         self.common.is_none() || (self.now >= quiet && is_sampled)
     }
 
-    /// What does not work yet, after the end of the faults.
+    /// Lists the liveness conditions that do not hold yet.
     fn waits_for(&self) -> Vec<String> {
         let mut waits = Vec::new();
         for group in &self.groups {
@@ -476,7 +467,7 @@ impl World {
                 }
             }
         }
-        // one answered append and read in each group since the end of the faults
+        // Each group must have served a write and a read since the faults ended.
         let since = self.plan.fault_phase * 1_000;
         let mut answered: BTreeSet<(GroupId, bool)> = BTreeSet::new();
         for call in self.record.calls() {

@@ -1,18 +1,15 @@
-//! Waiting for a state: asked again and again until it is there, or the time is over.
+//! Polls for a condition, with a timeout.
 
 use anyhow::{Result, bail};
 use std::time::{Duration, Instant};
 
-/// How long it is before a state is asked for again.
+/// The initial polling interval.
 const AGAIN: Duration = Duration::from_millis(20);
 
-/// The pause grows to this: asked 50 times a second, a debug build spends more on its answers than on what is waited for.
+/// The maximum polling interval. At 50 polls per second, a debug build spends more time responding than making progress.
 const AGAIN_AT_MOST: Duration = Duration::from_millis(160);
 
-/// Asks until `ask` gives something, at most `within`.
-///
-/// # Errors
-/// When it gave nothing in time, naming `what`; and at once with an error of `ask`.
+/// Polls until `ask` returns a value or an error. After `within`, it fails with a message that names `what`.
 pub async fn until<T>(
     what: &str,
     within: Duration,
@@ -21,7 +18,7 @@ pub async fn until<T>(
     poll(what, within, AGAIN_AT_MOST, ask).await
 }
 
-/// The same for a state that soon passes.
+/// Like [`until`], but without backing off, for a short-lived state.
 pub(crate) async fn until_promptly<T>(
     what: &str,
     within: Duration,

@@ -1,12 +1,12 @@
-//! What a cluster lacks, by the status that one of its nodes gave. Makes no calls.
+//! Determines from a node's status response whether the cluster is healthy.
 
 use sojourn_client::wire;
 use std::collections::BTreeSet;
 
-/// Voters of a shard, where there are enough nodes.
+/// The number of voters per shard, given enough nodes.
 const VOTERS: usize = 3;
 
-/// The shards that are not as the layout says, each in full.
+/// Describes the shards that have no owner, or whose members differ from the layout.
 pub fn unlike_layout(status: &wire::ClusterStatus) -> Vec<String> {
     let unlike = status.shards.iter().filter(|s| {
         let (mut layout, mut voters) = (s.layout.clone(), s.voters.clone());
@@ -17,7 +17,7 @@ pub fn unlike_layout(status: &wire::ClusterStatus) -> Vec<String> {
     unlike.map(|s| format!("{s:?}")).collect()
 }
 
-/// What a cluster with so many active nodes lacks to be whole.
+/// Returns the first reason why the cluster is not healthy with `active` nodes, if there is one.
 pub fn missing(status: &wire::ClusterStatus, active: usize) -> Option<String> {
     let change = status.change.as_ref().filter(|c| {
         matches!(

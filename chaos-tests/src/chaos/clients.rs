@@ -1,8 +1,7 @@
-//! Clients that record what they do: several, on several nodes, with deadlines of several lengths. Each customer belongs to
-//! one worker of one client, which sends their signals one after the other or several at once in order; others look at them,
-//! and send what was acknowledged once more.
+//! Clients that call different nodes with different deadlines, and record every result. They are unaware of the faults.
 //!
-//! Knows nothing of what goes wrong meanwhile.
+//! Each customer belongs to one worker, which sends their signals in order, singly or pipelined. Other workers read the customer
+//! and resend acknowledged signals.
 
 use crate::history::{Answer, Attempt, ExecutionRead, History, JOURNEY, Look, SOURCE};
 use crate::hook::Hook;
@@ -18,7 +17,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// Acknowledged signals that may be sent once more.
+/// How many acknowledged signals are kept for resending.
 const REMEMBERED: usize = 2_000;
 /// The deadlines of calls during a chaos run. Some are meant to expire.
 const DEADLINES: [Duration; 3] = [
@@ -26,11 +25,11 @@ const DEADLINES: [Duration; 3] = [
     Duration::from_secs(4),
     Duration::from_secs(10),
 ];
-/// The deadline when all is whole.
+/// The deadline of calls once the faults have ended.
 pub const PATIENT: Duration = Duration::from_secs(30);
 
-/// The journey; versions differ in their title. Every signal of every stage moves its customer; one is called about by
-/// webhook, one waits for a timer, and what that leads to is called about, too.
+/// The journey, whose versions differ only in their title. Every signal causes a transition in every stage. One stage sends a
+/// webhook, and another has a timer that leads to it.
 pub fn journey(version: u32) -> String {
     let transitions = |own: &str| {
         [
@@ -42,7 +41,7 @@ pub fn journey(version: u32) -> String {
         ]
         .iter()
         .map(|(to, on)| {
-            // a transition to the same stage is a new visit
+            // A signal for the current stage goes to `again`, so that it still starts a new visit.
             let to = if *to == own { "again" } else { to };
             format!("      - {{ to: {to}, on: {on} }}\n")
         })
@@ -70,7 +69,7 @@ pub fn journey(version: u32) -> String {
     text
 }
 
-/// The kinds of signals, and how often each comes.
+/// The signal types and their weights.
 const KINDS: [(&str, u32); 5] = [
     ("c.here", 35),
     ("c.there", 35),
@@ -79,21 +78,20 @@ const KINDS: [(&str, u32); 5] = [
     ("c.end", 5),
 ];
 
-/// A customer by their number: names that are written in several ways.
+/// A customer's identifier. The values cover several scripts and special characters.
 fn name(number: usize) -> Identifier {
     let value = match number % 6 {
         0 => format!("plain-{number}"),
         1 => format!("Zoë {number}"),
         2 => format!("李雷/{number}"),
         3 => format!("Ωμέγα.{number}"),
-        // written as two letters, kept as one
+        // A combining accent, which the server normalises.
         4 => format!("noe\u{308}l-{number}"),
         _ => format!("😀{number}"),
     };
     Identifier::new("id", value)
 }
 
-/// What all workers share.
 struct Shared {
     begun: Instant,
     history: Mutex<History>,
@@ -116,7 +114,7 @@ impl Shared {
         u64::try_from(self.begun.elapsed().as_micros()).unwrap_or(u64::MAX)
     }
 
-    /// A customer that is not known yet.
+    /// Adds a customer, and returns their number.
     fn newcomer(&self) -> usize {
         let mut history = locked(&self.history);
         let number = history.customers.len();
@@ -135,8 +133,7 @@ impl Shared {
         self.clients[which].with_deadline(deadline)
     }
 
-    /// Sends a signal through a client and records what came of it; the answer is awaited apart, so that several can be
-    /// handed over in order.
+    /// Enqueues a signal, and returns a future that records its outcome. This lets the caller pipeline signals in order.
     async fn send(
         self: &Arc<Self>,
         which: usize,
@@ -204,28 +201,24 @@ impl Shared {
     }
 }
 
-/// Clients that go on until they are stopped.
+/// Clients that run until they are stopped.
 pub struct Clients {
     shared: Arc<Shared>,
     workers: JoinSet<()>,
 }
 
-/// How much they do.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Load {
-    /// Calls a second at most, of all together.
+    /// The maximum number of calls per second, over all clients.
     pub rate: f64,
-    /// That many calls at once at most.
+    /// The number of concurrent workers.
     pub workers: usize,
-    /// Customers that each worker has at the beginning; others come.
+    /// Each worker's initial number of customers.
     pub customers: usize,
 }
 
 impl Clients {
-    /// Begins: one client for each list of addresses, which begins with the first of it.
-    ///
-    /// # Errors
-    /// When one is no address.
+    /// Starts a client for each comma-separated list of addresses. It connects to the first address first.
     pub fn start(servers: &[String], load: Load, seed: u64, hook: Arc<Hook>) -> Result<Clients> {
         let clients = servers
             .iter()
@@ -260,17 +253,16 @@ impl Clients {
         Ok(Clients { shared, workers })
     }
 
-    /// Microseconds since they began.
+    /// Microseconds since the clients started.
     pub fn now(&self) -> u64 {
         self.shared.now()
     }
 
-    /// When they began.
     pub fn begun(&self) -> Instant {
         self.shared.begun
     }
 
-    /// How many signals got a receipt and how many reads an answer, up to now.
+    /// The number of successful signals and reads so far.
     pub fn answered(&self) -> usize {
         let history = locked(&self.shared.history);
         let looks = history.looks.iter().filter(|l| l.saw.is_ok()).count();
@@ -281,15 +273,12 @@ impl Clients {
         receipts.count() + looks
     }
 
-    /// All is whole: from now on everything must be answered.
+    /// Switches to the long deadline, because the faults have ended and every call must now succeed.
     pub fn calm(&self) {
         self.shared.calm.store(true, Ordering::Relaxed);
     }
 
-    /// Ends them when what is under way has been answered.
-    ///
-    /// # Errors
-    /// When a worker has panicked, or does not end in time.
+    /// Waits for the calls in flight, and returns the history. Fails if a worker panicked or does not stop in time.
     pub async fn finish(mut self) -> Result<History> {
         self.shared.stop.send_replace(true);
         let ending = async {
@@ -304,7 +293,7 @@ impl Clients {
     }
 }
 
-/// Makes one call after the other.
+/// Performs one random operation at a time.
 struct Worker {
     shared: Arc<Shared>,
     which: usize,
@@ -318,7 +307,7 @@ impl Worker {
         let mut stop = self.shared.stop.subscribe();
         let mut due = Instant::now();
         loop {
-            // the load's pace; what is late is not made up for
+            // A worker that falls behind does not try to catch up.
             due = (due + pause.mul_f64(self.chance.random_range(0.5..1.5))).max(Instant::now());
             let paced = tokio::time::timeout_at(due.into(), stop.wait_for(|stop| *stop));
             if paced.await.is_ok() {
@@ -336,7 +325,7 @@ impl Worker {
         }
     }
 
-    /// The next signal of a customer of its own.
+    /// Creates the next signal for one of this worker's customers.
     fn signal(&mut self, of: usize) -> (usize, Signal) {
         let all: u32 = KINDS.iter().map(|(_, weight)| weight).sum();
         let mut drawn = self.chance.random_range(0..all);
@@ -353,7 +342,7 @@ impl Worker {
             .source(SOURCE)
             .customer(who.name, who.value)
             .data_bytes(format!("{{\"n\":{count},\"text\":\"größer\"}}"));
-        // many at the same time, by their own clock
+        // Many signals share one event time.
         if self.chance.random_ratio(1, 3)
             && let Ok(time) = jiff::Timestamp::from_second(1_700_000_000)
         {
@@ -382,7 +371,7 @@ impl Worker {
             .shared
             .send(self.which, client, customer, signal.clone(), false);
         let answer = sent.await.await;
-        // what came of it is unknown: half of them are asked again, elsewhere
+        // Resend half of the signals with an unknown outcome, through a random client.
         if matches!(answer, Answer::Unknown(_)) && self.chance.random_ratio(1, 2) {
             let (which, client) = self.any_client();
             let sent = self.shared.send(which, client, customer, signal, false);
@@ -390,7 +379,7 @@ impl Worker {
         }
     }
 
-    /// Several of one customer, without waiting for the answers.
+    /// Pipelines several signals for one customer.
     async fn several(&mut self) {
         let of = self.own_customer();
         let client = self.shared.client(self.which, &mut self.chance);
@@ -405,7 +394,7 @@ impl Worker {
         futures::future::join_all(answers).await;
     }
 
-    /// One through two clients at once.
+    /// Sends one signal twice concurrently.
     async fn twice(&mut self) {
         let of = self.own_customer();
         let (customer, signal) = self.signal(of);
@@ -420,7 +409,7 @@ impl Worker {
         tokio::join!(one, other);
     }
 
-    /// Something that was acknowledged, to any client, through any client.
+    /// Resends any acknowledged signal through a random client.
     async fn once_more(&mut self) {
         let drawn = self.chance.random_range(0..REMEMBERED);
         let given = {
@@ -435,7 +424,7 @@ impl Worker {
         }
     }
 
-    /// One that is no valid signal.
+    /// Sends an invalid signal.
     async fn wrong(&mut self) {
         let of = self.own_customer();
         let (customer, signal) = self.signal(of);

@@ -1,5 +1,4 @@
-//! What is there in the end: read through several clients when everything that was owed has been settled, or has had time
-//! enough.
+//! Reads the final state through several clients, once all effects have settled or the timeout has passed.
 
 use crate::history::{Finals, History};
 use crate::hook::Hook;
@@ -14,14 +13,10 @@ use std::time::{Duration, Instant};
 
 /// How many customers are read at once.
 const AT_ONCE: usize = 8;
-/// The pause before those whose effects or timers were open are read again.
+/// The pause before rereading customers with pending actions or timers.
 const AGAIN: Duration = Duration::from_secs(1);
 
-/// Reads the records of all customers. Those that owe something or wait for a timer are read again, until they do not or
-/// `patience` is over.
-///
-/// # Errors
-/// When a read gets no answer.
+/// Reads every customer's timeline. Those with pending actions or timers are reread until they settle or `patience` runs out.
 pub async fn read(
     clients: &[Client],
     history: &History,
@@ -57,7 +52,7 @@ pub async fn read(
     Ok(finals)
 }
 
-/// Whether an execution owes something, or waits for a timer.
+/// Whether an execution has a pending action or timer.
 fn is_open(entries: &[TimelineEntry]) -> bool {
     let mut owed = BTreeSet::new();
     let mut armed: BTreeMap<(u32, String, u32), ()> = BTreeMap::new();

@@ -1,5 +1,5 @@
-//! What is done to a cluster that is whole, and leaves it whole: restarts of all nodes, changes of members, and damage to one
-//! node's disk. At any time one node at most is damaged, so that nothing may be lost.
+//! Faults that start and end with a healthy cluster: rolling restarts, membership changes and disk damage. At most one node is
+//! damaged at a time, so no data may be lost.
 
 use super::nemesis::{About, Nemesis, brief};
 use super::plan::{Draw, Kind};
@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 const UNSAFE: i32 = 5;
 
 impl Nemesis {
-    /// Does it, and waits until the cluster is whole.
+    /// Injects a fault, and waits until the cluster is healthy again.
     pub(super) async fn heavy(&mut self, kind: Kind, draw: &Draw) -> Result<(String, String)> {
         self.whole().await.context("before it")?;
         let outcome = match kind {
@@ -66,7 +66,7 @@ impl Nemesis {
         Ok(place)
     }
 
-    /// One leaves; with another one killed in the middle, if that was drawn.
+    /// Removes a node. One time in three, another node is killed during the removal.
     async fn leaves(&mut self, draw: &Draw) -> Result<(usize, String)> {
         let old = self.pick(draw.who)?;
         let change = self
@@ -78,7 +78,6 @@ impl Nemesis {
             let other = self.pick(draw.other)?;
             self.cluster.kill(other)?;
             meanwhile = format!("; {} killed in the middle", self.named(other));
-            // drawn
             tokio::time::sleep(draw.lasts / 3).await;
             self.cluster.begin_again(other)?;
             self.cluster.there(other).await?;
@@ -94,7 +93,7 @@ impl Nemesis {
     async fn exchange(&mut self, draw: &Draw) -> Result<(String, String)> {
         let (new, old, meanwhile, order) = if draw.how.is_multiple_of(2) {
             let new = self.joins().await?;
-            // so that it is not the one that leaves
+            // Prevents the new node from being chosen to leave.
             self.hit_too(new);
             let (old, meanwhile) = self.leaves(draw).await?;
             (new, old, meanwhile, "then")
@@ -112,7 +111,7 @@ impl Nemesis {
         ))
     }
 
-    /// A disk that takes no more, or an fsync that fails: the node must end and say why.
+    /// Fills a node's disk or makes its fsyncs fail. The node must exit and say why.
     async fn disk(&mut self, kind: Kind, draw: &Draw) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         let since = self.cluster.stderr_length(place);
@@ -126,7 +125,7 @@ impl Nemesis {
             )
         } else {
             faults.sync_fails(true)?;
-            // the log says what it was doing; history says what the system answered
+            // The Raft log names the operation, whereas the history store reports the OS error.
             (self.named(place), &["sync", "Input/output error"])
         };
         let ended = self.cluster.ended(place).await;
@@ -175,7 +174,7 @@ impl Nemesis {
         Ok((what, came))
     }
 
-    /// A damaged file: the node refuses to start and says why, reports the damage and hands over its shards, or comes up right.
+    /// Damages a file. The node must refuse to start and say why, report the damage and hand over its shards, or recover fully.
     async fn damage(&mut self, draw: &Draw) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         if draw.how.is_multiple_of(2) {
@@ -196,7 +195,7 @@ impl Nemesis {
                 let whole = self.whole().await;
                 if self.cluster.lives(place) {
                     if let Err(error) = whole {
-                        // it neither refused nor came up right
+                        // The node neither refused to start nor recovered.
                         let error = brief(&error);
                         self.finds(
                             About::Liveness,
@@ -244,7 +243,7 @@ impl Nemesis {
         Ok(found)
     }
 
-    /// A fresh node in the place of one that is gone for good.
+    /// Replaces a permanently lost node with an empty one.
     pub(super) async fn replace(
         &mut self,
         place: usize,
@@ -263,7 +262,7 @@ impl Nemesis {
     }
 }
 
-/// Every file below a folder, but the lock, in the order of their names.
+/// Lists the files under a directory recursively, sorted and without lock files.
 fn files(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     let mut folders = vec![folder.to_owned()];
@@ -282,10 +281,10 @@ fn files(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// Damages one file; says which, and how.
+/// Damages one file, and returns a description of the damage.
 fn damage(data: &Path, draw: &Draw) -> Result<String> {
     let files = files(data)?;
-    // first of what kind, so that the many small files of one store do not hide the others
+    // Choose the store first, so that one with many small files does not crowd out the others.
     let kind = |path: &PathBuf| {
         let below = path.strip_prefix(data).ok();
         below
@@ -306,7 +305,7 @@ fn damage(data: &Path, draw: &Draw) -> Result<String> {
         .unwrap_or_default();
     let how = match (draw.how / 2) % 4 {
         _ if bytes.is_empty() => None,
-        // of the few bytes of an id a part may be another id
+        // Tiny files are not truncated, because a prefix of an ID could be another valid ID.
         0 if bytes.len() > 64 => {
             bytes.truncate(place);
             Some(format!("cut to {place} bytes"))

@@ -1,4 +1,4 @@
-//! Lost disks, copies of folders, other addresses and restores, on a cluster that is whole and under load.
+//! Lost disks, copied data directories, new addresses and restores, in a healthy cluster under load.
 
 use super::nemesis::Nemesis;
 use super::plan::Draw;
@@ -8,7 +8,7 @@ use crate::restore::{has_hashes_of, restored};
 use anyhow::Result;
 
 impl Nemesis {
-    /// An empty folder under a start line with `--bootstrap`.
+    /// Starts a node with an empty data directory and `--bootstrap`, which must be refused.
     pub(super) async fn lost_disk(&mut self, draw: &Draw) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         self.cluster.kill(place)?;
@@ -22,7 +22,7 @@ impl Nemesis {
             .await
     }
 
-    /// A copy is started beside its node, then in its place.
+    /// Starts a copy of a node, first alongside the original and then instead of it. Both must be refused.
     pub(super) async fn copy(&mut self, draw: &Draw) -> Result<(String, String)> {
         let place = self.pick(draw.who)?;
         self.cluster.kill(place)?;
@@ -46,7 +46,7 @@ impl Nemesis {
         Ok((self.named(place), "refused both times".into()))
     }
 
-    /// Two nodes come back elsewhere.
+    /// Restarts two nodes at new addresses.
     pub(super) async fn addresses(&mut self, draw: &Draw) -> Result<(String, String)> {
         let places =
             std::collections::BTreeSet::from([self.pick(draw.who)?, self.pick(draw.other)?]);
@@ -65,7 +65,7 @@ impl Nemesis {
         Ok((named.join(", "), "found again".into()))
     }
 
-    /// A backup that builds on those before, and a cluster of it beside this one, which must not act.
+    /// Takes an incremental backup, restores it into a suspended cluster and compares the hashes.
     pub(super) async fn restore(&mut self) -> Result<(String, String)> {
         let place = self
             .cluster

@@ -1,5 +1,4 @@
-//! The faults: carries out the steps of a [`Schedule`](super::plan::Schedule), one after the other, repairs after each
-//! what it broke, and writes down what came of it.
+//! Injects the faults of a [`Schedule`](super::plan::Schedule) one step at a time, repairs them and records the results.
 
 use super::clients::journey;
 use super::plan::{Draw, Kind, Step};
@@ -11,30 +10,28 @@ use anyhow::{Context, Result, bail};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// The largest step of a clock.
+/// The largest clock jump.
 pub const CLOCK_STEP: Duration = Duration::from_secs(30);
 /// The timeout of a cluster command during a chaos run.
 const PATIENCE: Duration = Duration::from_secs(15);
 
-/// Which promise something is about.
+/// The kind of violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum About {
-    /// Something did not work, or did not say clearly why not.
+    /// Something failed to work, or failed without a clear message.
     Liveness,
-    /// Something wrong was answered or kept.
+    /// A response or the stored state was wrong.
     Safety,
 }
 
-/// Something that must not be, seen while the cluster was treated badly.
+/// A violation that was observed while injecting or repairing faults.
 #[derive(Clone, Debug)]
 pub struct Finding {
-    /// How bad it is.
     pub about: About,
-    /// What was seen.
     pub text: String,
 }
 
-/// An error without the processes' output: that is in their folders.
+/// Formats an error without the nodes' logs, which are kept in their directories.
 pub fn brief(error: &anyhow::Error) -> String {
     let whole = format!("{error:#}");
     let lines = whole
@@ -46,22 +43,21 @@ pub fn brief(error: &anyhow::Error) -> String {
         .join(" ")
 }
 
-/// Something that was done.
+/// A fault that was injected.
 #[derive(Clone, Debug)]
 pub struct Injected {
-    /// When it began, since the run began.
+    /// Its start, relative to the start of the run.
     pub at: Duration,
-    /// How long it took, repair included.
+    /// Its duration, including the repair.
     pub took: Duration,
-    /// What.
     pub kind: Kind,
-    /// To whom and how.
+    /// A description of its target and parameters.
     pub what: String,
-    /// What came of it.
+    /// A description of its result.
     pub came: String,
 }
 
-/// What must be undone at the end of a step.
+/// A fault to repair at the end of a step.
 enum Undo {
     Start(usize),
     Resume(usize),
@@ -70,31 +66,25 @@ enum Undo {
     Disk(usize),
 }
 
-/// It, with the cluster and all that knows where its nodes are.
+/// Injects faults into a cluster, and keeps its observers pointed at the current nodes.
 pub struct Nemesis {
-    /// Its victim.
     pub cluster: Cluster,
-    /// The places of the members.
+    /// The indexes of the nodes that are members.
     pub members: BTreeSet<usize>,
-    /// What was done.
     pub injected: Vec<Injected>,
-    /// What was seen meanwhile.
     pub findings: Vec<Finding>,
     pub(super) watch: Watch,
     pub(super) auditor: Auditor,
     begun: Instant,
     version: u32,
-    /// Whom this step has hit already.
+    /// The nodes that this step has already targeted.
     hit: BTreeSet<usize>,
-    /// Whether it says on stderr what it does.
+    /// Whether to log each step to stderr.
     verbose: bool,
 }
 
 impl Nemesis {
-    /// Before the first step. All nodes of the cluster are members; version 1 of the journey is live.
-    ///
-    /// # Errors
-    /// When a node has no address.
+    /// Expects all running nodes to be members, and version 1 of the journey to be live.
     pub fn of(cluster: Cluster, watch: Watch, begun: Instant, verbose: bool) -> Result<Nemesis> {
         let mut auditor = Auditor::every(Duration::from_millis(200));
         for place in cluster.running() {
@@ -115,12 +105,8 @@ impl Nemesis {
         })
     }
 
-    /// Does one step and undoes it. Every node that should runs afterwards, and is ready.
-    ///
-    /// # Errors
-    /// When something does not come back.
+    /// Injects and repairs the faults of one step. Fails unless every member is ready afterwards.
     pub async fn step(&mut self, step: &Step) -> Result<()> {
-        // the schedule's
         tokio::time::sleep(step.pause).await;
         self.hit.clear();
         let at = self.begun.elapsed();
@@ -177,9 +163,9 @@ impl Nemesis {
         undone.with_context(|| format!("after {}", step.kind.words()))
     }
 
-    /// Undoes everything, and waits until every member is ready.
+    /// Repairs the faults, and waits until every member is ready.
     async fn undo(&mut self, undo: Vec<Undo>) -> Result<()> {
-        // whatever does not work, the rest is undone all the same
+        // Attempt every repair, even if one fails.
         let mut first = Ok(());
         for one in undo.into_iter().rev() {
             let undone = match one {
@@ -201,7 +187,7 @@ impl Nemesis {
         first
     }
 
-    /// Waits until a member is ready; it should run.
+    /// Waits until a member is ready. An unexpected exit is recorded as a violation.
     async fn back(&mut self, place: usize) -> Result<()> {
         if self.cluster.node(place).runs() && !self.cluster.lives(place) {
             let status = self.cluster.ended(place).await?;
@@ -212,14 +198,14 @@ impl Nemesis {
             );
             self.finds(About::Liveness, text);
         }
-        // so ended, or left where a step failed
+        // The node has exited, or a failed step left it stopped.
         if !self.cluster.node(place).runs() {
             self.cluster.begin_again(place)?;
         }
         self.cluster.there(place).await
     }
 
-    /// Notes something that must not be.
+    /// Records a violation.
     pub fn finds(&mut self, about: About, text: String) {
         if self.verbose {
             eprintln!("FOUND: {text}");
@@ -231,7 +217,7 @@ impl Nemesis {
         format!("node {}", self.cluster.id(place))
     }
 
-    /// One of the members that this step has not hit.
+    /// Picks a member that this step has not targeted yet.
     fn next_target(&mut self, draw: u32) -> Option<usize> {
         let free: Vec<usize> = self.members.difference(&self.hit).copied().collect();
         let place = *free.get((draw as usize).checked_rem(free.len())?)?;
@@ -319,7 +305,7 @@ impl Nemesis {
         })
     }
 
-    /// The directions to cut.
+    /// Returns a partition's description, and the directed links to cut.
     fn directions(&self, kind: Kind, draw: &Draw) -> (String, Vec<Direction>) {
         let mut all: Vec<usize> = self.members.iter().copied().collect();
         let count = all.len().max(1);
@@ -365,7 +351,7 @@ impl Nemesis {
                 }
             }
             _ => {
-                // half of them at most on one side
+                // The first side has at most half of the nodes.
                 let (one, rest) = all.split_at(1 + draw.how as usize % (count / 2).max(1));
                 (
                     format!("nodes {} | {}", ids(one), ids(rest)),
@@ -421,10 +407,7 @@ impl Nemesis {
         Ok((format!("text {}", self.version), came))
     }
 
-    /// Publishes when all is whole: it must be live.
-    ///
-    /// # Errors
-    /// When it is not.
+    /// Publishes a version after recovery, and fails unless it goes live.
     pub async fn publish_for_sure(&mut self) -> Result<()> {
         self.version += 1;
         let client = self.cluster.client()?;
@@ -439,15 +422,12 @@ impl Nemesis {
         Ok(())
     }
 
-    /// Waits until the cluster of all members is whole.
-    ///
-    /// # Errors
-    /// When it is not in time.
+    /// Waits until the cluster is healthy with all its members.
     pub async fn whole(&self) -> Result<()> {
         self.cluster.whole(self.members.len()).await.map(drop)
     }
 
-    /// A node that nothing else is to hit in this step.
+    /// Excludes a node from the other faults of this step.
     pub(super) fn hit_too(&mut self, place: usize) {
         self.hit.insert(place);
     }

@@ -1,5 +1,5 @@
-//! The schedule of faults in a chaos run. The same seed gives the same steps, whatever their results.
-//! Which node a draw hits depends on which run at that moment.
+//! The schedule of faults in a chaos run. A seed always gives the same steps, whatever their results, but their targets depend on
+//! the members at the time.
 
 use crate::chance;
 use rand::RngExt;
@@ -7,34 +7,33 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use std::time::Duration;
 
-/// What may be done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Kind {
-    /// kill -9, and started again after a while.
+    /// A node gets SIGKILL, and is restarted after a while.
     Kill,
     /// SIGSTOP for longer than an election, then SIGCONT.
     Standstill,
-    /// The links between two sides are cut.
+    /// A symmetric network partition.
     Apart,
-    /// One node is heard by no other, or hears no other.
+    /// All traffic to one node, or all traffic from it, is dropped.
     OneWay,
-    /// Two halves that do not see each other, and one node that sees both.
+    /// A partition in which one node can still reach both sides.
     Bridge,
-    /// A node's wall clock steps.
+    /// A node's wall clock jumps.
     ClockStep,
     /// Ownership of a shard is handed over.
     Transfer,
     /// A version of the journey is published.
     Publish,
-    /// All nodes are stopped (SIGTERM) and started again, one after the other.
+    /// A rolling restart with SIGTERM.
     Rolling,
-    /// A node gives everything away, and takes its part again.
+    /// A node is drained and then reactivated.
     Drain,
-    /// A node joins and another one leaves forever.
+    /// One node joins, and another is removed.
     Exchange,
-    /// A node's disk takes no more; when it has ended, there is room again.
+    /// A node's disk is full until the node exits.
     DiskFull,
-    /// Every fsync of a node fails; when it has ended, they work again.
+    /// A node's fsyncs fail until it exits.
     SyncFails,
     /// A file of a stopped node is damaged.
     Damage,
@@ -42,18 +41,17 @@ pub enum Kind {
     LostDisk,
     /// An older copy of a node's folder is started.
     Copy,
-    /// Nodes come back at other addresses.
+    /// Nodes restart at new addresses.
     Addresses,
-    /// A backup is made, and restored beside the cluster.
+    /// A backup is taken and restored into a separate cluster.
     Restore,
-    /// No node can connect to one node, or it can connect to none.
+    /// One node's inbound or outbound connections are blocked.
     Firewall,
     /// Every fsync of a node hangs for a while.
     DiskStalls,
 }
 
 impl Kind {
-    /// All.
     pub const ALL: [Kind; 20] = [
         Kind::Kill,
         Kind::Standstill,
@@ -77,7 +75,6 @@ impl Kind {
         Kind::DiskStalls,
     ];
 
-    /// It, as words.
     pub fn words(self) -> &'static str {
         match self {
             Kind::Kill => "kill -9",
@@ -103,8 +100,8 @@ impl Kind {
         }
     }
 
-    /// Whether another one may happen beside it: the others need a cluster that is whole, for a minority may be damaged
-    /// at any time.
+    /// Whether this fault can overlap with another. The rest need a healthy cluster, because only a minority may be damaged at a
+    /// time.
     pub fn is_light(self) -> bool {
         !matches!(
             self,
@@ -122,7 +119,7 @@ impl Kind {
     }
 }
 
-/// What happens beside another one.
+/// The faults that can be added to another one.
 const BESIDE: [Kind; 5] = [
     Kind::Kill,
     Kind::Standstill,
@@ -131,33 +128,31 @@ const BESIDE: [Kind; 5] = [
     Kind::Publish,
 ];
 
-/// What was drawn for one thing that is done.
+/// The random parameters of one fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Draw {
-    /// Whom it hits, of those that there are.
+    /// Selects the target node.
     pub who: u32,
-    /// Another one, or a shard.
+    /// Selects a second node, a shard or a size.
     pub other: u32,
-    /// How.
+    /// Selects the variant of the fault.
     pub how: u32,
-    /// How long it lasts, where it lasts.
+    /// The duration, for faults that have one.
     pub lasts: Duration,
 }
 
 /// One step of a chaos run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// What is waited before it.
+    /// The delay before the step.
     pub pause: Duration,
-    /// What is done.
     pub kind: Kind,
-    /// To whom and how.
     pub draw: Draw,
-    /// What is done in its middle.
+    /// A second fault to inject while the first is active.
     pub beside: Option<(Kind, Draw)>,
 }
 
-/// The steps of a seed, without end: each kind comes once before any comes again.
+/// An endless sequence of steps, in which every kind occurs once before any repeats.
 pub struct Schedule {
     chance: StdRng,
     kinds: Vec<Kind>,
@@ -165,7 +160,6 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Those of a seed, of these kinds.
     pub fn of(seed: u64, kinds: &[Kind]) -> Schedule {
         Schedule {
             chance: chance::of(seed),
@@ -177,7 +171,7 @@ impl Schedule {
     fn draw(&mut self, kind: Kind) -> Draw {
         let lasts = match kind {
             Kind::Kill => 0..10_000,
-            // longer than an election
+            // Longer than an election timeout.
             Kind::Standstill => 3_000..9_000,
             _ => 3_000..12_000,
         };

@@ -1,4 +1,4 @@
-//! What came of a run, as Markdown.
+//! Writes the report of a chaos run in Markdown.
 
 use super::nemesis::About;
 use super::plan::Kind;
@@ -11,9 +11,9 @@ use std::fmt::Write as _;
 use std::io::Write as _;
 use std::path::Path;
 
-/// Broken ones of one promise that are shown in full.
+/// The maximum number of violations shown per invariant.
 const SHOWN: usize = 20;
-/// Letters of one cell, or of one finding.
+/// The maximum number of characters in a table cell. A finding may have ten times as many.
 const LETTERS: usize = 400;
 
 fn short(text: &str, letters: usize) -> String {
@@ -38,10 +38,10 @@ pub fn verdict(outcome: &Outcome) -> &'static str {
     }
 }
 
-/// The whole report. `commit`: of what was run.
+/// Renders the report. `commit` identifies the build under test.
 pub fn markdown(plan: &Plan, outcome: &Outcome, commit: &str) -> String {
     let mut text = String::new();
-    // writing to a String cannot fail
+    // Writing to a String cannot fail.
     let _ = write_report(&mut text, plan, outcome, commit);
     text
 }
@@ -155,7 +155,7 @@ fn write_report(
     Ok(())
 }
 
-/// The answers that clients got.
+/// Summarises the responses that clients received.
 fn answers(text: &mut String, history: &History) -> std::fmt::Result {
     let count =
         |which: fn(&Answer) -> bool| history.attempts.iter().filter(|a| which(&a.answer)).count();
@@ -180,10 +180,7 @@ fn answers(text: &mut String, history: &History) -> std::fmt::Result {
     )
 }
 
-/// Writes everything that clients did, a line each: evidence.
-///
-/// # Errors
-/// When it cannot be written.
+/// Writes every client call to a file, one per line, for debugging.
 pub fn write_history(file: &Path, history: &History) -> Result<()> {
     let mut out = std::io::BufWriter::new(std::fs::File::create(file)?);
     for attempt in &history.attempts {

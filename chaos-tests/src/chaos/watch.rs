@@ -1,4 +1,4 @@
-//! What every process shows in its metrics while a run goes on.
+//! Samples each node's metrics during a chaos run.
 
 use crate::cluster::Cluster;
 use crate::http::ask;
@@ -9,17 +9,17 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 
-/// The pause between two looks.
+/// The sampling interval.
 const AGAIN: Duration = Duration::from_millis(500);
 
 #[derive(Default)]
 struct Inner {
-    /// Where each process is asked.
+    /// Each node's HTTP address and process ID.
     addresses: Mutex<BTreeMap<usize, (SocketAddr, u32)>>,
     samples: Mutex<Vec<Sample>>,
 }
 
-/// Looks until it is dropped.
+/// Samples metrics until it is dropped.
 pub struct Watch {
     inner: Arc<Inner>,
     begun: Instant,
@@ -33,7 +33,7 @@ impl Drop for Watch {
 }
 
 impl Watch {
-    /// Begins, with no process to look at. Times count from `begun`.
+    /// Starts without any nodes. Sample times are relative to `begun`.
     pub fn start(begun: Instant) -> Watch {
         let inner = Arc::new(Inner::default());
         let looked = inner.clone();
@@ -50,7 +50,7 @@ impl Watch {
         }
     }
 
-    /// Looks at the processes that run now, and no others.
+    /// Replaces the sampled nodes with those that are running now.
     pub fn these(&self, cluster: &Cluster) {
         let running = cluster.running().into_iter().filter_map(|place| {
             let node = cluster.node(place);
@@ -64,12 +64,11 @@ impl Watch {
         *addresses = running.collect();
     }
 
-    /// Looks once, now.
+    /// Takes a sample immediately.
     pub async fn look(&self) {
         self.inner.look(self.begun).await;
     }
 
-    /// What was seen.
     pub fn seen(&self) -> Vec<Sample> {
         let samples = self
             .inner
@@ -90,7 +89,7 @@ impl Inner {
         let asked = addresses
             .into_iter()
             .map(|(place, (address, process))| async move {
-                // it may be stopped, or gone
+                // The node may be paused or dead.
                 let (_, text) = tokio::time::timeout(AGAIN * 2, ask(address, "/metrics"))
                     .await
                     .ok()?
@@ -109,7 +108,7 @@ impl Inner {
     }
 }
 
-/// A figure of the node.
+/// Reads one value of the `sojourn_node` metric.
 fn value(metrics: &str, what: &str) -> Option<u64> {
     let name = format!("sojourn_node{{what=\"{what}\"}} ");
     let found = metrics.lines().find_map(|line| line.strip_prefix(&name));

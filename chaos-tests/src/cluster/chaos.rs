@@ -10,15 +10,11 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 impl Cluster {
-    /// A node's process, to be changed.
     pub fn node_mut(&mut self, place: usize) -> &mut crate::process::Server {
         &mut self.nodes[place]
     }
 
-    /// Gives a node that does not run other addresses, and tells it those of the nodes that run.
-    ///
-    /// # Errors
-    /// When there are no free ports.
+    /// Gives a stopped node new addresses, and the running nodes as its seeds.
     pub async fn relocate(&mut self, place: usize) -> Result<()> {
         let addresses = match &mut self.links {
             Some(links) => links.proxy(place).await?,
@@ -29,28 +25,19 @@ impl Cluster {
         Ok(())
     }
 
-    /// Starts a node again and waits for nothing: see [`Cluster::there`].
-    ///
-    /// # Errors
-    /// When it runs already.
+    /// Restarts a node without waiting. [`Cluster::there`] waits until it is ready.
     pub fn begin_again(&mut self, place: usize) -> Result<()> {
         self.nodes[place].launch()?;
         self.linked(place);
         Ok(())
     }
 
-    /// Waits until a node that was started is ready.
-    ///
-    /// # Errors
-    /// When it ends before, or is not in time.
+    /// Waits until a launched node is ready.
     pub async fn there(&mut self, place: usize) -> Result<()> {
         self.started(place).await
     }
 
     /// Waits until a node has verified its history files, and returns the damage that it reports.
-    ///
-    /// # Errors
-    /// When it does not respond, or does not finish in time.
     pub async fn history_damage(&self, place: usize) -> Result<Option<String>> {
         until("the history is verified", WHOLE, async || {
             let (_, metrics) = self.node(place).http("/metrics").await?;
@@ -70,9 +57,6 @@ impl Cluster {
     }
 
     /// Waits until other nodes own all shards.
-    ///
-    /// # Errors
-    /// When the node keeps one.
     pub async fn owns_nothing(&self, place: usize) -> Result<()> {
         until("the node has handed over its shards", WHOLE, async || {
             let owners = self.owners().await?;
@@ -82,23 +66,17 @@ impl Cluster {
         .await
     }
 
-    /// Whether a node's process, which was started, goes on.
+    /// Whether a node's process is still alive.
     pub fn lives(&mut self, place: usize) -> bool {
         self.nodes[place].lives()
     }
 
-    /// Waits until a node has ended by itself.
-    ///
-    /// # Errors
-    /// When it goes on.
+    /// Waits for a node to exit on its own.
     pub async fn ended(&mut self, place: usize) -> Result<ExitStatus> {
         self.nodes[place].ended(LEAVE).await
     }
 
-    /// Whether a node that was just started serves (`None`), or has ended by itself (how).
-    ///
-    /// # Errors
-    /// When it does neither in time.
+    /// Waits until a launched node is ready or exits. Returns the exit status if it exits.
     pub async fn serves_or_ended(&mut self, place: usize) -> Result<Option<ExitStatus>> {
         let node = &mut self.nodes[place];
         until("it serves or ends", LEAVE * 2, async || {
@@ -112,20 +90,17 @@ impl Cluster {
         .with_context(|| format!("its output:\n{}", self.nodes[place].stderr()))
     }
 
-    /// How long the standard error of a node is by now, in bytes.
+    /// The current length of a node's stderr, in bytes.
     pub fn stderr_length(&self, place: usize) -> u64 {
         let file = std::fs::metadata(self.nodes[place].stderr_file());
         file.map_or(0, |file| file.len())
     }
 
-    /// What a node that has ended wrote since then: its line for the operator, or all of it when there is none.
-    ///
-    /// # Errors
-    /// When the file cannot be read.
+    /// Returns the last `error:` line after byte `since` of a node's stderr, or all of that output if there is no such line.
     pub async fn last_error(&self, place: usize, since: u64) -> Result<String> {
         let file = self.nodes[place].stderr_file();
         let mut all = String::new();
-        // its output is read by another thread, which may not have come to the end
+        // Another thread copies the output, and may not have finished.
         let error = until("its last error", Duration::from_secs(3), async || {
             let bytes = std::fs::read(&file)?;
             let from = usize::try_from(since)?.min(bytes.len());
@@ -136,18 +111,12 @@ impl Cluster {
         Ok(error.await.unwrap_or(all))
     }
 
-    /// What may be made to fail in a node.
-    ///
-    /// # Errors
-    /// When the cluster was set up without.
+    /// A node's fault injector. Fails unless the setup enables faults.
     pub fn faults(&self, place: usize) -> Result<&Faults> {
         self.nodes[place].faults()
     }
 
-    /// Has a node that gave everything away take its part again, and waits until it has.
-    ///
-    /// # Errors
-    /// As [`Cluster::apply`] and [`Cluster::done`].
+    /// Reactivates a drained node, and waits for the change to finish.
     pub async fn activate(&self, place: usize) -> Result<()> {
         let wish = wire::Wish {
             wish: Some(wire::wish::Wish::Activate(self.id(place))),
@@ -156,7 +125,7 @@ impl Cluster {
         self.done(&change).await
     }
 
-    /// Leaves all folders where they are when this is dropped: evidence. Returns where.
+    /// Keeps the nodes' directories for debugging, and returns their paths.
     pub fn keep(&mut self) -> Vec<PathBuf> {
         self.nodes.iter_mut().map(|node| node.keep()).collect()
     }

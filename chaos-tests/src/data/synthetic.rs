@@ -1,9 +1,8 @@
-//! A log of loan applications like the bank's, made from a seed: its columns and activities, and what exports of real
-//! systems have besides. Events happen at the same instant; some are reported late, so that they are behind what happened
-//! after them; some rows are there twice; some applications began before the log does, and some are submitted again.
+//! Generates a seeded log with the bank's columns and activities, and the flaws of real exports: simultaneous events, late
+//! events, duplicate rows, applications that predate the log, and resubmissions.
 //!
-//! No event is reported before the one that submits its application, if that is in the log at all: nothing is kept of a
-//! signal that concerns no customer (`no_match`), so it would be decided again, and otherwise, when the file is imported again.
+//! No event is reported before its application's submission, if the log has one. A `no_match` signal is not stored, so a second
+//! import would process it again with a different result.
 
 use super::{Log, Row};
 use crate::chance;
@@ -14,7 +13,7 @@ use rand::rngs::StdRng;
 use rand::seq::SliceRandom;
 use std::ops::Range;
 
-/// The columns, as the bank's file has them.
+/// The columns of the bank's file.
 const HEADER: [&str; 6] = [
     "event_id",
     "time",
@@ -23,9 +22,9 @@ const HEADER: [&str; 6] = [
     "amount",
     "resource",
 ];
-/// When the log begins: 2011-10-01T00:00:00+02:00, in milliseconds.
+/// The start of the log, 2011-10-01T00:00:00+02:00, in milliseconds.
 const BEGIN: i64 = 1_317_420_000_000;
-/// From then on the bank's clocks are an hour behind UTC+2.
+/// The end of summer time, when the bank's offset changes from UTC+2 to UTC+1.
 const WINTER: i64 = 1_319_936_400_000;
 
 const SECOND: i64 = 1_000;
@@ -33,7 +32,7 @@ const MINUTE: i64 = 60 * SECOND;
 const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
 
-/// Applications that begin within three weeks; the same seed gives the same log.
+/// Generates applications that start within three weeks. A seed always gives the same log.
 pub fn log(seed: u64, applications: u32) -> Log {
     let mut chance = chance::of(seed);
     let mut reported: Vec<(i64, Row)> = Vec::new();
@@ -42,7 +41,7 @@ pub fn log(seed: u64, applications: u32) -> Log {
         application.run();
         application.report(number, &mut reported);
     }
-    // stable: what is reported at the same instant keeps its order
+    // The sort is stable, so simultaneous events keep their order.
     reported.sort_by_key(|(at, _)| *at);
     Log {
         header: HEADER.as_slice().into(),
@@ -50,7 +49,7 @@ pub fn log(seed: u64, applications: u32) -> Log {
     }
 }
 
-/// What happens to one application.
+/// Generates the events of one application.
 struct Application<'a> {
     chance: &'a mut StdRng,
     /// When the last event happened.
@@ -67,13 +66,13 @@ impl Application<'_> {
         }
     }
 
-    /// One event, so long after the last.
+    /// Adds an event after a random delay in this range.
     fn then(&mut self, after: Range<i64>, activity: &'static str) {
         self.now += self.chance.random_range(after);
         self.events.push((self.now, activity));
     }
 
-    /// Several events at one instant, in any order.
+    /// Adds simultaneous events in random order.
     fn together<const N: usize>(&mut self, after: Range<i64>, mut activities: [&'static str; N]) {
         self.now += self.chance.random_range(after);
         activities.shuffle(self.chance);
@@ -89,9 +88,9 @@ impl Application<'_> {
         self.then(0..400, "A_PARTLYSUBMITTED");
         self.decide();
         match self.percent() {
-            // it began before the log does
+            // The application predates the log.
             0..2 => drop(self.events.remove(0)),
-            // the applicant tries once more, whatever became of it
+            // The applicant resubmits, whatever the outcome was.
             2..5 => self.then(MINUTE..10 * DAY, "A_SUBMITTED"),
             _ => {}
         }
@@ -106,7 +105,7 @@ impl Application<'_> {
         match self.percent() {
             0..15 => return self.then(HOUR..20 * DAY, "A_DECLINED"),
             15..30 => return self.then(HOUR..30 * DAY, "A_CANCELLED"),
-            // nobody has looked at it yet
+            // The application has not been reviewed yet.
             30..33 => return,
             _ => self.then(MINUTE..2 * DAY, "A_ACCEPTED"),
         }
@@ -121,7 +120,7 @@ impl Application<'_> {
             0..20 => return self.another_offer(),
             20..35 => return self.together(DAY..30 * DAY, ["O_CANCELLED", "A_CANCELLED"]),
             35..40 => return self.then(DAY..10 * DAY, "A_DECLINED"),
-            // the customer has not answered yet
+            // The customer has not answered yet.
             40..50 => return,
             _ => self.then(DAY..15 * DAY, "O_SENT_BACK"),
         }
@@ -146,7 +145,7 @@ impl Application<'_> {
         self.offer();
     }
 
-    /// Its rows, each with the instant at which it is written to the log.
+    /// Adds the application's rows, each with the time at which it reaches the log.
     fn report(self, number: u32, reported: &mut Vec<(i64, Row)>) {
         let application = (200_000 + 3 * number).to_string();
         let amount = (self.chance.random_range(1..100) * 500).to_string();
@@ -182,7 +181,7 @@ fn row(cells: [String; 6]) -> Row {
     }
 }
 
-/// The time as the bank writes it: local, with its offset.
+/// Formats a time as the bank does: in local time, with its offset.
 fn written(millis: i64) -> String {
     let offset = Offset::constant(if millis < WINTER { 2 } else { 1 });
     let time = Timestamp::from_millisecond(millis).unwrap_or(Timestamp::MAX);

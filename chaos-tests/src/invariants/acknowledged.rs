@@ -1,12 +1,9 @@
-//! Acknowledged is never lost: whatever receipt was given out, the server has it still, word for word.
+//! Acknowledged signals are never lost: the server still has every receipt that it issued, unchanged.
 
 use anyhow::{Context, Result, bail, ensure};
 use sojourn_client::{Client, Receipt};
 
-/// Asks for every receipt again.
-///
-/// # Errors
-/// Naming the first receipt that is lost or has changed.
+/// Fetches each receipt again, and fails at the first that is missing or different.
 pub async fn acknowledged_is_never_lost(client: &Client, receipts: &[Receipt]) -> Result<()> {
     for given in receipts {
         let Some(customer) = &given.customer else {
@@ -16,7 +13,7 @@ pub async fn acknowledged_is_never_lost(client: &Client, receipts: &[Receipt]) -
             );
         };
         if given.no_match {
-            // answered and counted, not recorded
+            // Such a signal is counted, but not stored.
             continue;
         }
         let kept = client

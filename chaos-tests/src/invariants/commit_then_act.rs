@@ -1,6 +1,5 @@
-//! Commit, then act: whatever was sent to the world is in the timeline, from before it was sent; what is in the
-//! timeline and settled as done was sent; and all attempts of one action bear one key and the same bytes, but for a retry
-//! by hand that asked for a new key.
+//! Commit, then act: every webhook is in the timeline before it is sent, and every one that is marked as done was sent. All
+//! attempts have the same body and idempotency key, unless a manual retry requested a new key.
 
 use super::{events, timeline};
 use crate::hook::Got;
@@ -10,10 +9,7 @@ use sojourn_client::wire::event::{What, action_outcome};
 use sojourn_client::{Client, Identifier, Read};
 use std::collections::BTreeMap;
 
-/// Compares what arrived for one execution with its timeline.
-///
-/// # Errors
-/// Naming the action.
+/// Compares the webhooks received for one execution with its timeline.
 pub async fn commit_then_act(
     client: &Client,
     customer: &Identifier,
@@ -29,11 +25,7 @@ pub async fn commit_then_act(
     acted(customer, &execution.id, &entries, got, 0)
 }
 
-/// The same of the timeline of one execution, however it was read. `ahead`: by how much the clock that decided may have
-/// been ahead of the one that received, in microseconds.
-///
-/// # Errors
-/// Naming the action.
+/// Checks a timeline that has already been read. The owner's clock may be up to `ahead` microseconds ahead of the receiver's.
 pub fn acted(
     customer: &Identifier,
     execution: &str,
@@ -43,7 +35,7 @@ pub fn acted(
 ) -> Result<()> {
     let mut actions: BTreeMap<u64, (i64, serde_json::Value)> = BTreeMap::new();
     let mut done = Vec::new();
-    // by action, the number that its key bears: its own, until a retry by hand asks for a new one
+    // The event number in each action's key, if a manual retry has changed it.
     let mut keys: BTreeMap<u64, u64> = BTreeMap::new();
     for (number, at, what) in events(entries) {
         match what {
@@ -69,7 +61,7 @@ pub fn acted(
     }
     let mut arrived: BTreeMap<u64, &Got> = BTreeMap::new();
     for one in got {
-        // the key: execution, number of the event, place in its list
+        // A key consists of the execution, the event number and the action's index.
         let Some(rest) = one.key.strip_prefix(&format!("{execution}.")) else {
             continue;
         };
@@ -102,7 +94,7 @@ pub fn acted(
         );
     }
     for number in done {
-        // log actions are done without a receiver
+        // Log actions have no receiver.
         if actions.contains_key(&number) {
             ensure!(
                 arrived.contains_key(&number),

@@ -1,13 +1,10 @@
-//! A duplicate gets the first answer, whole, and changes nothing.
+//! A duplicate signal gets the complete original receipt, and changes nothing.
 
 use super::timeline;
 use anyhow::{Context, Result, ensure};
 use sojourn_client::{Client, Outcome, Receipt, Signal};
 
-/// Sends every signal again and compares the answer with the first.
-///
-/// # Errors
-/// Naming the first signal that was answered otherwise, or changed something.
+/// Resends each signal, and fails if its receipt differs or its customer's timeline grows.
 pub async fn duplicates_get_the_first_answer(
     client: &Client,
     sent: &[(Signal, Receipt)],

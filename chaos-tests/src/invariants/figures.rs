@@ -1,4 +1,4 @@
-//! The same figures after a restart: the report of a journey, and every customer's place, survive whatever happens.
+//! Captures a journey's report and executions, so that tests can check that they survive a restart.
 
 use anyhow::Result;
 use futures::StreamExt;
@@ -6,19 +6,14 @@ use sojourn_client::Client;
 use sojourn_client::Filter;
 use sojourn_client::wire::{ReportResponse, Status};
 
-/// What can be counted of a journey.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Figures {
-    /// The report, but for the positions that it was read at.
+    /// The report, without its log positions.
     pub report: ReportResponse,
-    /// (execution, stage, visit, status, events) of all customers, in order of the executions' ids.
+    /// The ID, stage, visit, status and event count of every execution, sorted by ID.
     pub executions: Vec<(String, String, u32, Status, u64)>,
 }
 
-/// Reads them.
-///
-/// # Errors
-/// As the calls.
 pub async fn figures(client: &Client, journey: &str) -> Result<Figures> {
     let mut report = client.report(journey, None).await?;
     report.positions.clear();

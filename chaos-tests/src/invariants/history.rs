@@ -1,5 +1,5 @@
-//! The promises to the clients of real processes, each with its statement: what they recorded
-//! ([`crate::history`]) against what was there in the end. Pure: nothing is asked any more.
+//! The invariants of a chaos run. Each checker is a pure function that compares the clients' [`crate::history`] with the final
+//! state.
 
 pub mod at_most_once;
 pub mod effects;
@@ -16,18 +16,18 @@ mod made;
 
 use crate::history::{Finals, History};
 
-/// What a promise is, and what broke it.
+/// The result of checking one invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Checked {
-    /// The promise in a few words.
+    /// The invariant's short name.
     pub promise: &'static str,
-    /// What it was held against.
+    /// A summary of the data that was checked.
     pub looked_at: String,
-    /// What broke it.
+    /// The violations.
     pub broken: Vec<String>,
 }
 
-/// Every promise about the answers that clients got.
+/// Checks all safety invariants of the clients' history.
 pub fn all(history: &History, finals: &Finals) -> Vec<Checked> {
     let executions = || -> usize {
         finals

@@ -1,5 +1,5 @@
-//! Applied at most once: in a customer's records no signal, timer or command occurs twice, and the events of each
-//! execution are numbered without gap or repetition.
+//! Applied at most once: no signal, timer or command occurs twice in a customer's timeline, and each execution's events are
+//! numbered consecutively.
 
 use super::records;
 use anyhow::{Result, ensure};
@@ -8,10 +8,7 @@ use sojourn_client::wire::timeline_entry::cause::Cause;
 use sojourn_client::{Client, Identifier};
 use std::collections::{BTreeMap, HashSet};
 
-/// Reads all records of some customers.
-///
-/// # Errors
-/// Naming what was applied twice.
+/// Reads and checks the timelines of these customers.
 pub async fn applied_at_most_once(client: &Client, customers: &[Identifier]) -> Result<()> {
     for customer in customers {
         once(customer, &records(client, customer).await?)?;
@@ -19,10 +16,7 @@ pub async fn applied_at_most_once(client: &Client, customers: &[Identifier]) -> 
     Ok(())
 }
 
-/// The same of all records of one customer, however they were read.
-///
-/// # Errors
-/// Naming what was applied twice.
+/// Checks a timeline that has already been read.
 pub fn once(customer: &Identifier, entries: &[TimelineEntry]) -> Result<()> {
     let mut causes = HashSet::new();
     let mut numbers: BTreeMap<String, u64> = BTreeMap::new();
@@ -45,7 +39,7 @@ pub fn once(customer: &Identifier, entries: &[TimelineEntry]) -> Result<()> {
         }
         for part in &entry.parts {
             for event in &part.events {
-                // an event without an execution tells why none was started
+                // An event without an execution explains why none was started.
                 if part.execution.is_empty() {
                     continue;
                 }

@@ -1,5 +1,4 @@
-//! Receipts tell the truth: at the position that a receipt names is the decision that it names, of that signal,
-//! and every part did to its execution what the receipt says.
+//! Receipts are accurate: each names its signal's decision and log position, and the effect on each execution.
 
 use super::timeline;
 use anyhow::{Context, Result, ensure};
@@ -8,10 +7,7 @@ use sojourn_client::wire::{TimelineEntry, fate};
 use sojourn_client::{Client, Fate, Identifier, Receipt};
 use std::collections::BTreeMap;
 
-/// Compares receipts with the records of their customers.
-///
-/// # Errors
-/// Naming the first receipt that says something else than the records.
+/// Compares receipts with their customers' timelines, and fails at the first difference.
 pub async fn receipts_tell_the_truth(client: &Client, receipts: &[Receipt]) -> Result<()> {
     let mut of: BTreeMap<Identifier, Vec<&Receipt>> = BTreeMap::new();
     for receipt in receipts.iter().filter(|r| !r.no_match) {
@@ -30,10 +26,7 @@ pub async fn receipts_tell_the_truth(client: &Client, receipts: &[Receipt]) -> R
     Ok(())
 }
 
-/// The same of one receipt and all records of its customer, however they were read.
-///
-/// # Errors
-/// Saying what differs.
+/// Compares one receipt with a timeline that has already been read.
 pub fn true_of(customer: &Identifier, receipt: &Receipt, entries: &[TimelineEntry]) -> Result<()> {
     let name = format!("{customer}: the receipt of signal {}", receipt.signal_id);
     let entry = entries

@@ -1,5 +1,4 @@
-//! The promises of the simulated worlds, each with its statement: the answers that clients got, against the lists, or the
-//! history of customers, as they are in the end.
+//! The invariants of simulations. Each checker compares the clients' responses with the final lists or customer histories.
 
 pub mod at_most_once;
 pub mod audiences;
@@ -21,7 +20,7 @@ pub mod unknown_is_not_refused;
 
 use std::collections::BTreeMap;
 
-/// Where each id of a list is, and how often it is there.
+/// The first index of each ID in a list, and its number of occurrences.
 fn places(list: &[u64]) -> BTreeMap<u64, (usize, usize)> {
     let mut places = BTreeMap::new();
     for (place, id) in list.iter().enumerate() {

@@ -1,5 +1,5 @@
-//! Timers are neither lost nor early: each that was armed and not left behind fired once, at its time or after it; one
-//! whose visit is over never fired.
+//! Timers are neither lost nor early. Unless it is cancelled, each timer fires exactly once, at or after its due time. No timer
+//! fires after its visit has ended.
 
 use super::timeline;
 use anyhow::{Result, ensure};
@@ -8,15 +8,13 @@ use sojourn_client::wire::event::What;
 use sojourn_client::{Client, Identifier};
 use std::collections::BTreeMap;
 
-/// What the timers of an execution did: each fired (visit, place, round), when it was due and when it fired, both in
-/// microseconds.
+/// A timer that fired. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fired {
     /// Its place in the journey.
     pub place: String,
-    /// The visit; 0: the execution's own.
+    /// The visit number, or 0 for a timer of the whole execution.
     pub visit: u32,
-    /// The round.
     pub round: u32,
     /// When it was due.
     pub due: i64,
@@ -24,11 +22,8 @@ pub struct Fired {
     pub at: i64,
 }
 
-/// Reads the timeline of an execution. `now` in microseconds: what was due before it (by a second or more) must have
-/// fired.
-///
-/// # Errors
-/// Naming the timer that fired early, twice, after its visit, or not at all.
+/// Checks an execution's timers, and returns those that fired. Any that was due at least a second before `now` (in microseconds)
+/// must have fired.
 pub async fn timers_are_neither_lost_nor_early(
     client: &Client,
     customer: &Identifier,
@@ -39,10 +34,7 @@ pub async fn timers_are_neither_lost_nor_early(
     timers(customer, &entries, now)
 }
 
-/// The same of the timeline of one execution, however it was read.
-///
-/// # Errors
-/// As [`timers_are_neither_lost_nor_early`].
+/// Checks a timeline that has already been read.
 pub fn timers(customer: &Identifier, entries: &[TimelineEntry], now: i64) -> Result<Vec<Fired>> {
     let mut armed: BTreeMap<(u32, String, u32), i64> = BTreeMap::new();
     let mut fired: Vec<Fired> = Vec::new();
@@ -85,7 +77,7 @@ pub fn timers(customer: &Identifier, entries: &[TimelineEntry], now: i64) -> Res
             }
             What::Moved(moved) => {
                 visit = moved.visit;
-                // leaving cancels
+                // Leaving a stage cancels its timers.
                 armed.retain(|(v, _, _), _| *v == 0 || *v == visit);
             }
             What::Ended(_) => ended = true,
@@ -97,7 +89,7 @@ pub fn timers(customer: &Identifier, entries: &[TimelineEntry], now: i64) -> Res
             let done = fired
                 .iter()
                 .any(|f| (f.visit, f.place.clone(), f.round) == *key);
-            // armed again under the same key (another round) counts for itself
+            // A later round supersedes this one, and is checked separately.
             let newer = armed
                 .keys()
                 .any(|(v, p, r)| (v, p) == (&key.0, &key.1) && *r > key.2);

@@ -1,4 +1,4 @@
-//! What operators do to the folder and the start line of a server, on purpose or not.
+//! Changes that operators make to a server's data and flags, deliberately or by mistake.
 
 use super::{Addresses, START, Server};
 use crate::wait::until;
@@ -6,10 +6,7 @@ use anyhow::{Result, ensure};
 use std::path::Path;
 
 impl Addresses {
-    /// Free ports that are known before the start, as those of a unit file are.
-    ///
-    /// # Errors
-    /// When there are none.
+    /// Picks free ports before the server starts, like those in a unit file.
     pub fn fixed() -> Result<Addresses> {
         let any = Addresses::free().grpc;
         let taken = [(); 3].map(|()| std::net::TcpListener::bind(any));
@@ -22,10 +19,7 @@ impl Addresses {
     }
 }
 
-/// Puts a copy of a folder in the place of another.
-///
-/// # Errors
-/// When that fails.
+/// Replaces the directory `to` with a copy of `from`.
 pub fn copy_folder(from: &Path, to: &Path) -> Result<()> {
     if to.exists() {
         std::fs::remove_dir_all(to)?;
@@ -39,10 +33,7 @@ pub fn copy_folder(from: &Path, to: &Path) -> Result<()> {
 }
 
 impl Server {
-    /// Another server, not started, with a copy of this one's folder and addresses of its own.
-    ///
-    /// # Errors
-    /// When it cannot be copied.
+    /// Creates a stopped server with a copy of this one's data, and its own addresses.
     pub fn copy(&self) -> Result<Server> {
         let copy = Server::new(super::Setup {
             addresses: None,
@@ -53,27 +44,24 @@ impl Server {
         Ok(copy)
     }
 
-    /// Its addresses, and those that it is configured to join, from its next start on.
+    /// Sets the listen addresses and seeds for later starts.
     pub fn relocate(&mut self, addresses: Addresses, join: Vec<String>) {
         self.addresses = addresses;
         self.setup.join = join;
     }
 
-    /// Sets an environment variable, from its next start on.
+    /// Sets an environment variable for later starts.
     pub fn set_env(&mut self, key: &str, value: &str) {
         self.setup.env.push((key.to_owned(), value.to_owned()));
     }
 
-    /// Starts it unless it runs, and waits until it has ended as unsafe with these words.
-    ///
-    /// # Errors
-    /// When it goes on, or ends otherwise.
+    /// Launches the server if necessary, and checks that it prints `words` and exits with code 5 (unsafe data).
     pub async fn is_refused(&mut self, words: &str) -> Result<()> {
         if !self.runs() {
             self.launch()?;
         }
         let status = self.ended(START).await?;
-        // its output is read by another thread
+        // Another thread copies the output, and may not have finished.
         let logged = until(words, super::STOP, async || {
             Ok(self.stderr().contains(words).then_some(()))
         })

@@ -1,15 +1,15 @@
-//! What a server says of itself in the lines that it prints when it listens. Knows no process.
+//! Parses the lines that a server prints at start-up.
 
 use std::net::SocketAddr;
 
-/// The addresses in the line that a server prints when it listens.
+/// Parses the line with the gRPC and HTTP addresses.
 pub(super) fn listeners(line: &str) -> Option<(SocketAddr, SocketAddr)> {
     let rest = line.strip_prefix("sojourn serves gRPC on ")?;
     let (grpc, http) = rest.split_once(" and HTTP on ")?;
     Some((grpc.parse().ok()?, http.trim().parse().ok()?))
 }
 
-/// The node and its peer address in the line that a server prints after it.
+/// Parses the line with the node ID and peer address.
 pub(super) fn identity(line: &str) -> Option<(u64, SocketAddr)> {
     let rest = line.strip_prefix("node ")?;
     let (node, rest) = rest.split_once(" of cluster ")?;

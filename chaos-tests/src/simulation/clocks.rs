@@ -17,7 +17,7 @@ const JUMPS: [i64; 6] = [300, 1_500, 6_000, 60_000, 3_600_000, 30 * 86_400_000];
 /// How far a clock that still counts as agreeing can move a confirmed time, in microseconds.
 pub(super) const UNDETECTABLE: i64 = TOLERANCE.0 + 2 * NEGLIGIBLE.0;
 
-/// The clocks of one machine. Its steady clock is the world's time.
+/// The clocks of one machine. Its monotonic clock is the simulated time.
 pub struct NodeClock {
     /// How far the system clock is always ahead, in microseconds.
     skew: i64,
@@ -29,7 +29,7 @@ pub struct NodeClock {
 }
 
 impl NodeClock {
-    /// A clock that is `skew` microseconds ahead, and was confirmed when the world began.
+    /// A clock that is `skew` microseconds ahead, and was confirmed at the start of the simulation.
     pub fn new(skew: i64) -> NodeClock {
         let (system, steady) = (Time(EPOCH + skew), Span(0));
         let remembered = Remembered {
@@ -101,7 +101,7 @@ impl NodeClock {
 }
 
 impl World {
-    /// Sets one node's clock wrong for up to half a minute, unless no majority would be right any more.
+    /// Makes one node's clock wrong for up to half a minute, provided that a majority stays correct.
     pub(super) fn jump_clock(&mut self) {
         let wrong = self
             .nodes

@@ -1,4 +1,5 @@
-//! Checks the election rule in an otherwise healthy world: owners stay while they are slow, and are replaced when they are gone.
+//! Checks the election rule in an otherwise healthy cluster: owners stay while they are slow, and are replaced when they are
+//! gone.
 
 use super::nemesis::SHORT_FREEZE;
 use super::net::Wires;
@@ -11,9 +12,6 @@ const SECOND: u64 = 1_000_000;
 const SLOW_WRITE: u64 = 500_000;
 
 /// Runs the check with the nodes and clients of `plan`. Seven consecutive seeds cover every way of losing an owner.
-///
-/// # Errors
-/// As for [`super::run`].
 pub fn check(plan: &Plan) -> Result<Verdict> {
     let mut world = World::begin(&Plan {
         wires: Wires::GOOD,

@@ -1,14 +1,14 @@
-//! Whether the answers that clients got can be true: each promise is a checker under [`crate::invariants::simulation`].
+//! Runs the checkers in [`crate::invariants::simulation`] that apply to lists.
 
 use super::record::Call;
 use crate::invariants::simulation as promises;
 use sojourn_cluster::GroupId;
 use std::collections::BTreeMap;
 
-/// The lists of each group, as they are in the end.
+/// The final lists of each group.
 pub type Finals = BTreeMap<GroupId, BTreeMap<u64, Vec<u64>>>;
 
-/// What is not true in the answers that clients got.
+/// Returns the violations in the clients' responses.
 pub fn judge(calls: &[Call], finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     broken.extend(promises::never_lost::check(calls, finals));

@@ -1,7 +1,6 @@
-//! What the groups of a world replicate: lists to which ids are appended, with a history of their own.
+//! A simple replicated state machine: append-only lists of IDs, with their own history store.
 //!
-//! A list shows everything that a log can do wrong: what is lost is missing, what is applied twice is there twice, and the
-//! order is there to read. Knows nothing of nodes.
+//! A list exposes every fault of a log, because lost, repeated and reordered entries are all visible in it.
 
 use super::record::Record;
 use bytes::Bytes;
@@ -13,17 +12,15 @@ use std::ops::Bound;
 use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// One append.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Append {
-    /// To which list.
     pub list: u64,
-    /// What: never appended twice.
+    /// Unique within the simulation.
     pub id: u64,
 }
 
 impl Append {
-    /// As an entry's body.
+    /// Encodes the append as the body of a log entry.
     pub fn body(self) -> Bytes {
         [self.list.to_le_bytes(), self.id.to_le_bytes()]
             .concat()
@@ -57,16 +54,16 @@ impl Lists {
     }
 }
 
-/// What a node's history disk holds.
+/// The contents of a replica's history store.
 #[derive(Clone, Debug, Default)]
 struct Pages {
     lines: BTreeMap<Position, Append>,
     upto: Option<Position>,
-    /// What the newest cut covers, and its manifest: a rebuild ends there, however far the pages go.
+    /// The position and manifest of the latest checkpoint. A rebuild stops there, even if history continues.
     manifest: Option<(Position, Vec<u8>)>,
 }
 
-/// The history of one replica on a simulated disk: a crash takes what was not synced, all or nothing.
+/// A replica's history on a simulated disk. A crash loses either all unsynced writes or none.
 #[derive(Debug, Default)]
 pub struct Chronicle {
     now: Mutex<Pages>,
@@ -78,7 +75,7 @@ impl Chronicle {
         *self.safe.lock() = self.now.lock().clone();
     }
 
-    /// The power goes.
+    /// Simulates a power cut.
     pub fn crash(&self, dice: &mut Dice) {
         if dice.once_in(2) {
             self.sync();
@@ -91,7 +88,7 @@ impl Chronicle {
 struct State {
     lists: Lists,
     changed: BTreeSet<u64>,
-    /// Applied, and not in history yet.
+    /// Appends that have been applied but not yet written to history.
     waiting: BTreeMap<Position, Append>,
 }
 
@@ -105,7 +102,7 @@ pub struct List {
 }
 
 impl List {
-    /// An empty one over what the history disk holds.
+    /// Creates an empty state machine on an existing history store.
     pub fn new(
         node: NodeId,
         group: GroupId,
@@ -121,13 +118,11 @@ impl List {
         })
     }
 
-    /// One list, as it is now.
     pub fn read(&self, list: u64) -> Vec<u64> {
         let state = self.state.lock();
         state.lists.lists.get(&list).cloned().unwrap_or_default()
     }
 
-    /// All lists.
     pub fn all(&self) -> BTreeMap<u64, Vec<u64>> {
         self.state.lock().lists.lists.clone()
     }
@@ -151,7 +146,7 @@ fn numbers<const N: usize>(bytes: &[u8]) -> Option<[u64; N]> {
 
 struct ListCut {
     at: Position,
-    /// The chain, then each list with its number.
+    /// A chunk for each list and one for the hash chain, which are taken from the end.
     chunks: Vec<Vec<u8>>,
     state: Arc<Mutex<State>>,
     chronicle: Arc<Chronicle>,

@@ -1,6 +1,5 @@
-//! Changes of members: a voter of a group is replaced by a node that holds nothing of it, step by step, each asked of
-//! the node that owns the group then. As the executor of a change does it, a node forgets its replica only when the group has
-//! settled without it.
+//! Membership changes that replace a voter with a spare node. Each step goes to the group's current owner. As in the real
+//! executor, a node deletes its replica only after its removal is committed.
 
 use super::World;
 use super::node::{Node, Part};
@@ -13,42 +12,42 @@ use tokio::time::Instant;
 
 /// How long one step may take.
 const WITHIN: Duration = Duration::from_secs(3);
-/// How long it is waited between two looks, in microseconds.
+/// The polling interval, in microseconds.
 const LOOK: u64 = 100_000;
 
-/// The changes that are under way, one in each group at most.
+/// The changes in progress, at most one per group.
 #[derive(Default)]
 pub(super) struct Moves {
     under_way: BTreeMap<GroupId, Move>,
     /// The node that has lost its disk.
     lost: Option<NodeId>,
-    /// The groups that have had an owner. Before that, voters who have voted but have no entry cannot go on without the first one.
-    /// Real nodes begin each group with a single voter.
+    /// The groups that have had an owner. Until then, voters that have voted but have no entry cannot proceed without the first
+    /// candidate. Real nodes create each group with a single voter.
     begun: BTreeSet<GroupId>,
 }
 
 struct Move {
-    /// The voters that there will be.
+    /// The target set of voters.
     wanted: BTreeSet<NodeId>,
-    /// Who was added for it.
+    /// The node being added.
     newcomer: NodeId,
-    /// The newcomer has caught up, as an owner reported.
+    /// Whether an owner has reported that the newcomer has caught up.
     ready: Arc<Mutex<bool>>,
-    /// An owner that had made the change has confirmed that it still owned: the change is committed.
+    /// Whether a linearizable read has confirmed that the change is committed.
     confirmed: Arc<Mutex<bool>>,
-    /// A step is under way on this node, in this life of it.
+    /// The node and incarnation that run the current step, and whether it has finished.
     asked: Option<(NodeId, Option<u64>, Arc<Mutex<bool>>)>,
     look_at: u64,
 }
 
 impl World {
-    /// Begins to replace a voter, if a node is free for it.
+    /// Starts replacing a voter of a random group, if there is a spare node.
     pub(super) fn begin_move(&mut self) {
         let group = self.groups[self.dice.below(self.groups.len() as u64) as usize];
         self.replace_voter(group);
     }
 
-    /// A node is gone for good with all that it had; once in a world, and where another can take its place.
+    /// Destroys a node and its data. This happens at most once per simulation, and only if another node can replace it.
     pub(super) fn lose_disk(&mut self, id: NodeId) {
         if self.moves.lost.is_none()
             && self.moves.begun.len() == self.groups.len()
@@ -111,7 +110,7 @@ impl World {
         spare.get(at).copied()
     }
 
-    /// One look at every change that is under way.
+    /// Advances every change in progress.
     pub(super) fn moves_step(&mut self) {
         for group in &self.groups {
             if !self.moves.begun.contains(group) && self.owner(*group).is_some() {
@@ -139,7 +138,7 @@ impl World {
         }
     }
 
-    /// Says whether the change has ended.
+    /// Takes a change's next step, and returns whether it has finished.
     fn move_on(&mut self, group: GroupId, change: &mut Move) -> bool {
         if let Some((node, life, over)) = &change.asked {
             let now = self.nodes.get(node).and_then(Node::life);
@@ -175,7 +174,7 @@ impl World {
             let until = Instant::now() + WITHIN;
             let voters = &members.voters;
             if members.changing {
-                // between two sets: finished by the same wish
+                // Repeating the request completes a joint configuration.
                 drop(group.change_voters(wanted, until).await);
             } else if !voters.contains(&newcomer) && !is_learner {
                 *ready.lock() = false;
@@ -192,7 +191,7 @@ impl World {
         false
     }
 
-    /// Those who are not in the group any more forget it, once the owner has confirmed that.
+    /// Makes former members delete their replicas, once the owner has confirmed the change. Returns whether it has.
     fn let_go(&mut self, group: GroupId, change: &mut Move, owner: NodeId) -> bool {
         let Some(node) = self.nodes.get(&owner) else {
             return false;
@@ -207,7 +206,7 @@ impl World {
             node.spawn(async move {
                 let until = Instant::now() + WITHIN;
                 if let Ok(applied) = replica.group.read_index(until).await {
-                    // an owner knows of its members before that is committed: only what is applied is
+                    // An owner sees a membership before it is committed, so check that it has been applied.
                     let members = replica.group.members();
                     let settled = members.learners.is_empty() && !members.changing;
                     *confirmed.lock() =

@@ -1,4 +1,4 @@
-//! What goes wrong in the fault phase of a world, and when it ends again.
+//! Injects and repairs faults during a simulation's fault phase.
 
 use super::World;
 use super::seed::Rate;
@@ -12,10 +12,10 @@ use tokio::time::Instant;
 /// The longest freeze that must cause no election, in microseconds.
 pub(super) const SHORT_FREEZE: u64 = 1_500_000;
 
-/// What is wrong now.
+/// The active faults.
 #[derive(Default)]
 pub(super) struct Nemesis {
-    /// Nodes without power, and when they start again.
+    /// The crashed nodes, with their restart times.
     down: Vec<(u64, NodeId)>,
     cut_until: Option<u64>,
     stores_until: Option<u64>,
@@ -51,7 +51,7 @@ impl World {
         }
     }
 
-    /// One step of what goes wrong.
+    /// Repairs the faults that have expired, and randomly injects new ones.
     pub(super) fn go_wrong(&mut self) -> Result<()> {
         let now = self.now;
         let (back, down) = std::mem::take(&mut self.nemesis.down)
@@ -160,7 +160,7 @@ impl World {
         Ok(())
     }
 
-    /// Runs without faults until everything works. Returns what still does not at the deadline.
+    /// Runs without faults until the cluster has recovered. Returns the conditions that are still unmet at the deadline.
     pub(super) fn settle(&mut self) -> Result<Vec<String>> {
         let until = self.now + self.plan.calm * 1_000;
         let quiet = self.now + self.plan.quiet * 1_000;
@@ -176,7 +176,7 @@ impl World {
         }
     }
 
-    /// Which directions are cut: a split, one node alone, one direction only, or a bridge of one node between two halves.
+    /// Picks a random partition: a split, an isolated node, a one-way cut, or two sides bridged by one node.
     fn some_cut(&mut self) -> BTreeSet<(NodeId, NodeId)> {
         let ids: Vec<NodeId> = self.nodes.keys().copied().collect();
         let kind = self.dice.below(4);
@@ -207,7 +207,7 @@ impl World {
         cut
     }
 
-    /// An owner is asked to hand over to some other node, whether that makes sense or not.
+    /// Asks an owner to hand over to a random node, even an unsuitable one.
     fn transfer(&mut self) {
         let group = self.groups[self.dice.below(self.groups.len() as u64) as usize];
         let heir = self.some_node();
@@ -219,7 +219,7 @@ impl World {
         let replica = owner.and_then(|n: &Node| Some((n, n.replica(group)?)));
         if let Some((node, replica)) = replica {
             node.spawn(async move {
-                // refused, late or done: all the same to the world
+                // Success, refusal and timeout are all acceptable.
                 drop(
                     replica
                         .group

@@ -1,8 +1,7 @@
-//! A simulated network between the nodes of one world: what is asked arrives late, twice, out of order, or never.
+//! A simulated network that delays, duplicates, reorders and drops messages.
 //!
-//! Knows frames and parts as things in transit, and nothing of what they say. Every node of a world has its own runtime
-//! and clock; what one node sends reaches another one only between two steps of the world, so no node can act on
-//! something that has not happened yet.
+//! Each node has its own runtime and clock. Messages are delivered only between steps, so no node can react to an event that has
+//! not happened yet.
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
@@ -19,26 +18,26 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-/// The largest frame, as real nodes have it.
+/// The maximum frame size, as on real nodes.
 const FRAME_BYTES: usize = 48 << 20;
 /// Parts of a snapshot in transit at once.
 const PARTS: usize = 4;
 
-/// How the wires are, now.
+/// The network's latency and reliability.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Wires {
-    /// The least that a message takes, in microseconds.
+    /// The minimum latency, in microseconds.
     pub least: u64,
-    /// How much more it may take, in microseconds.
+    /// The maximum additional latency, in microseconds.
     pub more: u64,
-    /// One of so many messages is lost; 0: none.
+    /// One in this many messages is lost, or none if it is 0.
     pub lost: u64,
-    /// One of so many questions arrives twice; 0: none.
+    /// One in this many requests is duplicated, or none if it is 0.
     pub twice: u64,
 }
 
 impl Wires {
-    /// Wires without fault.
+    /// A fast, reliable network.
     pub const GOOD: Wires = Wires {
         least: 200,
         more: 600,
@@ -66,7 +65,7 @@ enum Message {
 }
 
 impl Message {
-    /// The stream that it is on, and in which direction.
+    /// The stream and direction of a snapshot message.
     fn on_stream(&self) -> Option<(u64, usize)> {
         match self {
             Message::Begin(id) | Message::Part(id, _) | Message::PartsEnd(id) => Some((*id, 0)),
@@ -86,18 +85,18 @@ struct Envelope {
 struct Stream {
     from: NodeId,
     to: NodeId,
-    /// Where parts go; `None` until it has begun, and once it has ended.
+    /// The channel to the receiver, while the stream is open.
     parts: Option<mpsc::UnboundedSender<SnapshotPart>>,
     answers: mpsc::UnboundedSender<Result<SnapshotAnswer, TransportError>>,
-    /// Nothing overtakes on a stream: when the last of each direction arrives.
+    /// The latest arrival time in each direction, which keeps the stream in order.
     arrives: [u64; 2],
 }
 
-/// A node that runs.
+/// A running node's connection to the network.
 struct Port {
     handle: Handle,
     serve: Option<Weak<dyn Serve>>,
-    /// The world's time when its clock showed `started`.
+    /// The simulated time that corresponds to `started`.
     begun: u64,
     started: Instant,
 }
@@ -112,7 +111,7 @@ struct State {
     /// The node whose appends are dropped.
     stuck: Option<NodeId>,
     ports: BTreeMap<NodeId, Port>,
-    /// By when they arrive, and in the order in which they were sent.
+    /// Keyed by arrival time and sequence number.
     in_transit: BTreeMap<(u64, u64), Envelope>,
     waiting: BTreeMap<u64, AnswerSender>,
     streams: BTreeMap<u64, Stream>,
@@ -121,13 +120,12 @@ struct State {
     lost: u64,
 }
 
-/// All wires of one world.
 pub struct Net {
     state: Mutex<State>,
 }
 
 impl Net {
-    /// Wires without fault, and no nodes yet.
+    /// Creates a reliable network without nodes.
     pub fn new(dice: Dice) -> Arc<Net> {
         Arc::new(Net {
             state: Mutex::new(State {
@@ -147,7 +145,7 @@ impl Net {
         })
     }
 
-    /// A node's connection to the others; it is plugged in by [`Net::plug`].
+    /// Returns a node's transport, which works once [`Net::plug`] has connected the node.
     pub fn of(self: &Arc<Net>, node: NodeId) -> Arc<dyn Transport> {
         Arc::new(NodeNet {
             net: self.clone(),
@@ -155,7 +153,7 @@ impl Net {
         })
     }
 
-    /// A node runs from now on; `begun`: the world's time.
+    /// Connects a node that started at the simulated time `begun`.
     pub fn plug(&self, node: NodeId, handle: Handle, begun: u64, started: Instant) {
         let port = Port {
             handle,
@@ -166,19 +164,18 @@ impl Net {
         self.state.lock().ports.insert(node, port);
     }
 
-    /// A node has ended: what is in transit to it does not arrive.
+    /// Disconnects a stopped node, and breaks its streams.
     pub fn unplug(&self, node: NodeId) {
         let mut state = self.state.lock();
         state.ports.remove(&node);
         state.break_streams(|stream| stream.from == node || stream.to == node);
     }
 
-    /// From now on, the wires are like this.
     pub fn set_wires(&self, wires: Wires) {
         self.state.lock().wires = wires;
     }
 
-    /// Cuts what goes from one node to another, and nothing else.
+    /// Replaces the set of directed links that drop all messages.
     pub fn set_cut(&self, cut: BTreeSet<(NodeId, NodeId)>) {
         let mut state = self.state.lock();
         state.cut = cut;
@@ -200,7 +197,7 @@ impl Net {
         self.state.lock().stuck = node;
     }
 
-    /// Whether the wires between two nodes are whole in both directions.
+    /// Whether the link between two nodes is intact in both directions.
     pub fn connects(&self, one: NodeId, other: NodeId) -> bool {
         let state = self.state.lock();
         !state.cut.contains(&(one, other)) && !state.cut.contains(&(other, one))
@@ -212,7 +209,7 @@ impl Net {
         (state.delivered, state.lost)
     }
 
-    /// Brings what arrives up to `now` to the nodes that run; `paused` are those that are paused now.
+    /// Delivers the messages that are due by `now`. Those for `paused` nodes stay in transit.
     pub fn deliver(self: &Arc<Net>, now: u64, paused: &BTreeSet<NodeId>) {
         let mut held = Vec::new();
         loop {
@@ -235,7 +232,7 @@ impl Net {
             );
             if state.cut.contains(&direction) || (is_call && state.blocked.contains(&direction)) {
                 state.lost += 1;
-                // on a stream nothing is lost in the middle: the whole breaks
+                // A stream never loses a single message, but breaks entirely.
                 if let Some((id, _)) = envelope.message.on_stream() {
                     state.break_streams_at(id);
                 }
@@ -265,7 +262,7 @@ impl Net {
         match message {
             Message::Answer { token, body } => {
                 if let Some(waiting) = state.waiting.remove(&token) {
-                    // the caller may have given up
+                    // The caller may have given up.
                     drop(waiting.send(Ok(body)));
                 }
             }
@@ -334,7 +331,7 @@ impl Net {
         }
     }
 
-    /// Sends something, from a task of the node that sends it.
+    /// Sends a message. This must run on the sender's runtime, whose clock it reads.
     fn send(&self, from: NodeId, to: NodeId, message: Message) {
         self.state.lock().send(from, to, message);
     }
@@ -460,13 +457,13 @@ impl State {
     }
 }
 
-/// One node's end of the wires.
+/// One node's transport.
 struct NodeNet {
     net: Arc<Net>,
     node: NodeId,
 }
 
-/// A question that is waited for; forgotten when the caller does not any more.
+/// Unregisters a pending request when its caller stops waiting.
 struct Waiting {
     net: Arc<Net>,
     token: u64,

@@ -1,6 +1,6 @@
-//! One node of a world: a runtime and a clock of its own, disks that outlive it, and the real thing on top.
+//! A simulated node: the real cluster host with its own runtime and clock, on disks that survive restarts.
 //!
-//! A node that ends does so between any two awaits: its runtime is dropped with everything that runs on it.
+//! A crash drops the runtime with all its tasks, so it can strike at any await point.
 
 use super::clocks::NodeClock;
 use super::machine::{Chronicle, List};
@@ -22,37 +22,34 @@ use std::time::Duration;
 use tokio::runtime::Runtime;
 use tokio::time::Instant;
 
-/// How a node takes part in a group.
+/// A node's membership in a group.
 #[derive(Clone, Debug)]
 pub enum Part {
-    /// It began the group with these voters.
+    /// It is one of these founding voters.
     Begins(Vec<NodeId>),
-    /// It was added.
+    /// It was added later.
     Joins,
-    /// It was taken out, and its replica is to be forgotten.
+    /// It was removed, and must delete its replica.
     Leaves,
 }
 
-/// A replica that is open.
+/// An open replica.
 #[derive(Clone)]
 pub struct Replica {
-    /// The group.
     pub group: Group,
-    /// Its state here.
     pub kept: Kept,
 }
 
-/// What a replica keeps.
+/// A replica's state machine.
 #[derive(Clone)]
 pub enum Kept {
-    /// Lists.
     List(Arc<List>),
-    /// A shard, and what runs it.
+    /// A shard's state machine, and the running shard.
     Shard(Arc<Watched>, RunningShard),
 }
 
 impl Replica {
-    /// The lists, if it keeps such.
+    /// The lists, unless this is a shard.
     pub fn list(&self) -> Option<&Arc<List>> {
         match &self.kept {
             Kept::List(list) => Some(list),
@@ -60,7 +57,7 @@ impl Replica {
         }
     }
 
-    /// The shard, if it is one.
+    /// The running shard, unless this replicates lists.
     pub fn lead(&self) -> Option<&RunningShard> {
         match &self.kept {
             Kept::List(_) => None,
@@ -68,7 +65,7 @@ impl Replica {
         }
     }
 
-    /// A hash of all that it keeps.
+    /// A hash of the replica's state.
     pub fn hash(&self) -> u128 {
         match &self.kept {
             Kept::List(list) => list.hash(),
@@ -78,12 +75,11 @@ impl Replica {
 }
 
 thread_local! {
-    /// The node that runs on this thread at the moment, and the world's time when its clock showed the instant.
+    /// The node that is running on this thread, with its start as a simulated time and on its own clock.
     static RUNNING: Cell<Option<(NodeId, u64, Instant)>> = const { Cell::new(None) };
 }
 
-/// The node that runs on this thread at the moment, and the world's time there, in microseconds: for what is logged of a
-/// world while it goes on.
+/// The node that is running on this thread and its simulated time in microseconds, for log lines.
 pub fn running() -> Option<(NodeId, u64)> {
     let (node, begun, started) = RUNNING.get()?;
     let elapsed = Instant::now().saturating_duration_since(started);
@@ -95,50 +91,46 @@ pub fn running() -> Option<(NodeId, u64)> {
 
 type Replicas = Arc<Mutex<BTreeMap<GroupId, Replica>>>;
 
-/// What runs while a node runs.
+/// The part of a node that a crash destroys.
 struct Run {
     runtime: Runtime,
     host: Arc<Host>,
     replicas: Replicas,
-    /// What it has of shards, in a world of such.
+    /// Present only when simulating shards.
     shards: Option<Arc<NodeShards>>,
-    /// The world's time when its clock showed `started`, both at its start.
+    /// The simulated time that corresponds to `started`.
     begun: u64,
     started: Instant,
     ticks_from: Instant,
 }
 
-/// One node.
 pub struct Node {
-    /// Its number.
     pub id: NodeId,
     net: Arc<Net>,
     record: Arc<Record>,
     log: Arc<SimLog>,
     checkpoints: Arc<SimCheckpoints>,
     chronicles: BTreeMap<GroupId, Arc<Chronicle>>,
-    /// The disk of the shards' history.
+    /// The disk that stores the shards' history.
     history: Arc<Memory>,
     common: Option<Common>,
     /// Its system clock, and the time that it trusts.
     pub clocks: Arc<NodeClock>,
-    /// The groups that it is to have, as the catalog would say.
+    /// Its assigned groups. This stands in for the catalog's layout.
     pub parts: BTreeMap<GroupId, Part>,
-    /// Groups that it has let go of.
+    /// The groups whose replicas it has finished deleting.
     forgotten: Arc<Mutex<BTreeSet<GroupId>>>,
     run: Option<Run>,
     /// The extra time that each write of its log takes.
     write_delay: Arc<Mutex<Duration>>,
-    /// How often it was started.
+    /// How many times it has been started.
     lives: u64,
-    /// It is paused until then.
     pub paused_until: Option<u64>,
 }
 
 impl Node {
-    /// A node with empty disks that does not run.
-    ///
-    /// `common`: what it shares with the others in a world of shards. `skew`: how much its clock is ahead, in microseconds.
+    /// Creates a stopped node with empty disks, whose clock is `skew` microseconds ahead. `common` is given only when simulating
+    /// shards.
     pub fn new(
         id: NodeId,
         net: Arc<Net>,
@@ -172,20 +164,16 @@ impl Node {
             .is_some_and(|run| run.host.fitness().borrow().is_impaired())
     }
 
-    /// Whether it runs.
     pub fn runs(&self) -> bool {
         self.run.is_some()
     }
 
-    /// Which of its lives this is; `None` while it does not run. What was asked of one life is not answered by the next.
+    /// The node's incarnation number, or `None` while it is stopped. Calls to an earlier incarnation never return.
     pub fn life(&self) -> Option<u64> {
         self.run.as_ref().map(|_| self.lives)
     }
 
-    /// Starts it on the disks that it has.
-    ///
-    /// # Errors
-    /// It does not open: always a bug.
+    /// Starts the node on its existing disks. An error always indicates a bug.
     pub fn start(&mut self, now: u64, dice: &mut Dice, write_takes: u64) -> Result<()> {
         let runtime = runtime(dice.roll())?;
         let writes = Mutex::new(Dice::new(dice.roll()));
@@ -200,11 +188,11 @@ impl Node {
             checkpoints: self.checkpoints.clone(),
             executor: running.clone(),
         };
-        // a decision has many times the bytes of an append
+        // A decision is several times larger than an append.
         let scale = if self.common.is_some() { 6 } else { 1 };
         let cfg = HostConfig {
             node: self.id,
-            // small enough that checkpoints, purges and snapshots happen all the time
+            // These limits are small enough to cause frequent checkpoints, purges and snapshots.
             checkpoint_log_bytes: 3_000 * scale,
             log_cache_bytes: if self.common.is_some() { 2_000 } else { 300 },
             keep_log_bytes: 2_000 * scale * dice.below(3),
@@ -246,12 +234,12 @@ impl Node {
         Ok(())
     }
 
-    /// Makes true on this node what [`Node::parts`] says of a group, in a task of its own.
+    /// Spawns a task that opens or deletes a group's replica, according to [`Node::parts`].
     pub fn take_part(&mut self, id: GroupId) {
         self.begin_part(id, false);
     }
 
-    /// `again`: its replica has closed itself.
+    /// `again` means that the replica has closed itself and is being reopened.
     fn begin_part(&mut self, id: GroupId, again: bool) {
         let Some(run) = &self.run else {
             return;
@@ -266,19 +254,19 @@ impl Node {
         if matches!(part, Part::Leaves) {
             self.chronicles.remove(&id);
             let forgotten = self.forgotten.clone();
-            // asked again after a restart it is under way again, whatever had ended before
+            // A restart repeats the deletion, so it is unfinished again.
             forgotten.lock().remove(&id);
             run.runtime.spawn(async move {
                 if let Some(Kept::Shard(_, lead)) = replicas.lock().remove(&id).map(|r| r.kept) {
                     lead.stop.cancel();
                 }
                 if let Some(shards) = shards {
-                    // as the node does it: marked, then history, then the rest
+                    // As on a real node, mark the group first, then delete its history, and then the rest.
                     while host.mark_forgotten(id).await.is_err() || shards.forget(id).is_err() {
                         tokio::time::sleep(Duration::from_millis(50)).await;
                     }
                 }
-                // busy for a moment after it was closed: it is asked again
+                // A group stays busy briefly after it is closed, so retry.
                 while host.forget_group(id).await.is_err() {
                     tokio::time::sleep(Duration::from_millis(50)).await;
                 }
@@ -293,7 +281,7 @@ impl Node {
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
             if again && host.half_forgotten().contains(&id) {
-                // meanwhile it has been let go of
+                // The replica has been removed in the meantime.
                 return;
             }
             let list = List::new(node, id, chronicle, record_.clone());
@@ -308,7 +296,7 @@ impl Node {
             };
             let group = match opened {
                 Ok(group) => group,
-                // its disk has refused just now: the process ends
+                // The disk has just failed, so the node is about to be restarted.
                 Err(_) if host.failed().borrow().is_some() => return,
                 Err(error) => {
                     record.fail(format!("node {node} cannot open {id}: {error}"));
@@ -339,7 +327,7 @@ impl Node {
         });
     }
 
-    /// Opens a replica again that has closed itself, as the node's replica manager does.
+    /// Reopens a replica that has closed itself, as a real node's replica manager does.
     pub fn open_again(&mut self, id: GroupId) {
         let Some(run) = &self.run else {
             return;
@@ -351,7 +339,7 @@ impl Node {
         self.begin_part(id, true);
     }
 
-    /// Whether it may be added to a group: it is in it neither now nor with anything left of an earlier time.
+    /// Whether the node can join a group: it is running, is not a member, and has no data left from an earlier membership.
     pub fn is_spare(&mut self, id: GroupId) -> bool {
         if self.forgotten.lock().remove(&id) {
             self.parts.remove(&id);
@@ -359,7 +347,7 @@ impl Node {
         self.runs() && !self.parts.contains_key(&id)
     }
 
-    /// Its power goes.
+    /// Simulates a power cut.
     pub fn crash(&mut self, dice: &mut Dice) {
         self.net.unplug(self.id);
         self.paused_until = None;
@@ -375,7 +363,7 @@ impl Node {
         }
     }
 
-    /// Lets it run until the world's time is `to`. One that was paused finds its clock moved at once.
+    /// Runs the node until the simulated time `to`. After a pause, its clock jumps forward.
     pub fn step(&mut self, to: u64) {
         let Some(run) = &self.run else {
             return;
@@ -394,14 +382,14 @@ impl Node {
         RUNNING.set(None);
     }
 
-    /// Runs something on it, beside what it does.
+    /// Spawns a task on the node, unless it is stopped.
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         if let Some(run) = &self.run {
             run.runtime.spawn(task);
         }
     }
 
-    /// The world's time, to be asked from its tasks.
+    /// Returns a function that reads the simulated time from within the node's tasks.
     pub fn clock(&self) -> impl Fn() -> u64 + Send + Sync + Clone + 'static {
         let (begun, started) = match &self.run {
             Some(run) => (run.begun, run.started),
@@ -410,18 +398,16 @@ impl Node {
         clock_of(begun, started)
     }
 
-    /// Its replica of a group.
     pub fn replica(&self, id: GroupId) -> Option<Replica> {
         self.run.as_ref()?.replicas.lock().get(&id).cloned()
     }
 
-    /// Whether it owns a group.
     pub fn owns(&self, id: GroupId) -> bool {
         self.replica(id)
             .is_some_and(|r| matches!(*r.group.role().borrow(), Role::Owner { .. }))
     }
 
-    /// Whether a write of its log has failed: the process would end.
+    /// Whether a write to the log or history has failed, which would stop a real process.
     pub fn has_failed(&self) -> bool {
         self.run.as_ref().is_some_and(|run| {
             let history = run.shards.as_ref().is_some_and(|g| g.has_failed());
@@ -429,19 +415,19 @@ impl Node {
         })
     }
 
-    /// It has learnt of a catalog.
+    /// Delivers a view of the catalog.
     pub fn learn(&self, view: &Arc<View>) {
         if let Some(shards) = self.run.as_ref().and_then(|run| run.shards.as_ref()) {
             shards.learn(view);
         }
     }
 
-    /// Its history refuses a write, after some more.
+    /// Makes the history store fail after this many more writes.
     pub fn fail_history(&self, after: u64) {
         self.history.fail_after(after);
     }
 
-    /// Its history takes everything again.
+    /// Makes the history store accept writes again.
     pub fn heal_history(&self) {
         self.history.heal();
     }
@@ -451,12 +437,12 @@ impl Node {
         *self.write_delay.lock() = Duration::from_micros(micros);
     }
 
-    /// Its log refuses a write, after some more.
+    /// Makes the log fail after this many more writes.
     pub fn fail_log(&self, after: u64) {
         self.log.fail_after(after);
     }
 
-    /// Its checkpoint store refuses from now on, or does not any more.
+    /// Makes the checkpoint store fail after this many more calls. `None` repairs it.
     pub fn fail_checkpoints(&self, after: Option<u64>) {
         match after {
             Some(calls) => self.checkpoints.fail_after(calls),
@@ -465,7 +451,7 @@ impl Node {
     }
 }
 
-/// The world's time on a node that has begun.
+/// Converts a node's runtime clock to simulated time.
 fn clock_of(begun: u64, started: Instant) -> impl Fn() -> u64 + Send + Sync + Clone + 'static {
     move || {
         let elapsed = Instant::now().saturating_duration_since(started);
@@ -473,7 +459,7 @@ fn clock_of(begun: u64, started: Instant) -> impl Fn() -> u64 + Send + Sync + Cl
     }
 }
 
-/// A runtime whose clock moves only when a task waits, and whose choices follow from a seed.
+/// A runtime with seeded randomness, whose clock advances only when all tasks are idle.
 fn runtime(seed: u64) -> Result<Runtime> {
     let mut builder = tokio::runtime::Builder::new_current_thread();
     #[cfg(tokio_unstable)]

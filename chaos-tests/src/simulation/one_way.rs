@@ -38,7 +38,8 @@ impl World {
         }
     }
 
-    /// Blocks the calls to or from one node of a healthy world. Returns a complaint unless the others take over for good.
+    /// Blocks the calls to or from one node of a healthy cluster. Returns a violation unless the others take over and keep its
+    /// groups.
     pub(super) fn partition_one_way(&mut self) -> Result<Option<String>> {
         let victim = 1 + self.dice.below(self.plan.nodes);
         let is_inbound = self.dice.once_in(2);

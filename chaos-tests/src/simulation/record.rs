@@ -1,31 +1,19 @@
-//! What happened in a world, as clients and replicas saw it: what the checkers read.
+//! Records the observations of clients and replicas for the checkers. Times are simulated microseconds.
 //!
-//! Times are microseconds of the world. Judges nothing but what must never be, wherever it is seen.
+//! Diverging replicas and two owners in one term are detected here, as soon as they occur.
 
 use parking_lot::Mutex;
 use sojourn_cluster::{GroupId, NodeId, Position};
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// What a client asked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// To append an id to a list.
-    Append {
-        /// Which list.
-        list: u64,
-        /// What.
-        id: u64,
-    },
-    /// To read a list.
-    Read {
-        /// Which list.
-        list: u64,
-    },
+    Append { list: u64, id: u64 },
+    Read { list: u64 },
 }
 
 impl Request {
-    /// The list that it is about.
     pub fn list(self) -> u64 {
         match self {
             Request::Append { list, .. } | Request::Read { list } => list,
@@ -33,52 +21,48 @@ impl Request {
     }
 }
 
-/// The answer that the client got.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
-    /// Appended, at this place of the group's log.
+    /// The append was committed at this log position.
     Appended(Position),
-    /// The list, read with a confirmed position.
+    /// The result of a linearizable read.
     List(Vec<u64>),
-    /// It may or may not be done.
+    /// The request may have been applied.
     Unknown,
-    /// It is known not to be done.
+    /// The request was definitely not applied.
     Refused,
 }
 
-/// One call of a client.
 #[derive(Clone, Debug)]
 pub struct Call {
-    /// Which group.
     pub group: GroupId,
-    /// Which node was asked.
+    /// The node that was called.
     pub node: NodeId,
-    /// What was asked.
     pub request: Request,
-    /// When.
+    /// When the call started.
     pub begun: u64,
-    /// The answer, and when it came; `None`: the node ended first.
+    /// The response and its time, or `None` if the call never returned.
     pub answer: Option<(u64, Answer)>,
 }
 
 #[derive(Default)]
 struct Books {
     calls: Vec<Call>,
-    /// The hash of everything up to an entry, by the replica that was first there.
+    /// The hash at each log index, from the first replica that applied it.
     chains: BTreeMap<(GroupId, u64), (NodeId, Position, u64)>,
     owners: BTreeMap<(GroupId, u64), NodeId>,
     closed: Vec<(NodeId, GroupId, String)>,
     broken: Vec<String>,
 }
 
-/// The books of one world.
+/// The observations of one simulation.
 #[derive(Default)]
 pub struct Record {
     books: Mutex<Books>,
 }
 
 impl Record {
-    /// A client calls; answers the call's number.
+    /// Records the start of a call, and returns its number.
     pub fn begin(&self, group: GroupId, node: NodeId, request: Request, now: u64) -> usize {
         let mut books = self.books.lock();
         books.calls.push(Call {
@@ -91,14 +75,14 @@ impl Record {
         books.calls.len() - 1
     }
 
-    /// A call has its answer.
+    /// Records a call's response.
     pub fn end(&self, call: usize, now: u64, answer: Answer) {
         if let Some(call) = self.books.lock().calls.get_mut(call) {
             call.answer = Some((now, answer));
         }
     }
 
-    /// Whether a call has its answer.
+    /// Whether a call has returned.
     pub fn is_over(&self, call: usize) -> bool {
         let books = self.books.lock();
         books
@@ -107,7 +91,7 @@ impl Record {
             .is_none_or(|call| call.answer.is_some())
     }
 
-    /// A replica has applied an entry; `chain` is a hash of all entries so far.
+    /// Checks that all replicas have the same position and hash after applying an entry.
     pub fn applied(&self, node: NodeId, group: GroupId, at: Position, chain: u64) {
         let mut books = self.books.lock();
         let (first, there, theirs) = *books
@@ -123,7 +107,7 @@ impl Record {
         }
     }
 
-    /// A node owns a group in a term.
+    /// Checks that no other node has owned the group in this term.
     pub fn owns(&self, node: NodeId, group: GroupId, term: u64) {
         let mut books = self.books.lock();
         let owner = *books.owners.entry((group, term)).or_insert(node);
@@ -134,33 +118,32 @@ impl Record {
         }
     }
 
-    /// A replica has closed by itself.
+    /// Records that a replica has closed itself.
     pub fn closed(&self, node: NodeId, group: GroupId, reason: &str) {
         let closed = (node, group, reason.to_owned());
         self.books.lock().closed.push(closed);
     }
 
-    /// The replicas that have closed since this was asked last.
+    /// The replicas that have closed since the last call.
     pub fn take_closed(&self) -> Vec<(NodeId, GroupId, String)> {
         std::mem::take(&mut self.books.lock().closed)
     }
 
-    /// Something that must never be was seen.
+    /// Records a safety violation.
     pub fn fail(&self, what: String) {
         self.books.lock().broken.push(what);
     }
 
-    /// What must never be, and was seen.
+    /// The safety violations so far.
     pub fn broken(&self) -> Vec<String> {
         self.books.lock().broken.clone()
     }
 
-    /// All calls.
     pub fn calls(&self) -> Vec<Call> {
         self.books.lock().calls.clone()
     }
 
-    /// A hash of everything here: two runs of one seed have the same.
+    /// A hash of the observations, which must be equal for two runs of one seed.
     pub fn digest(&self) -> u64 {
         let books = self.books.lock();
         let mut hash = 0;

@@ -1,14 +1,14 @@
-//! From a seed to everything that a world is: how many nodes, for how long, what goes wrong and how often.
+//! Derives a simulation's size, duration and fault rates from its seed.
 //!
-//! Each kind of fault is there or not, so that no fault hides what another would show.
+//! Each seed turns some kinds of fault off, so that one fault cannot always hide the bugs that another would expose.
 
 use super::net::Wires;
 use sojourn_cluster::sim::Dice;
 
-/// One kind of fault: once in so many milliseconds on average; 0: never.
+/// The mean interval between faults of one kind, in milliseconds. 0 turns them off.
 pub type Rate = u64;
 
-/// What the groups of a world replicate, the catalog's group aside: that one is always of lists.
+/// The state machine to replicate. The catalog's group always uses lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Of {
     /// Lists: see [`super::machine`].
@@ -17,58 +17,56 @@ pub enum Of {
     Shards,
 }
 
-/// A world, before it begins. Times in milliseconds.
+/// The parameters of a simulation. Times are in milliseconds unless noted.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Plan {
-    /// What there is.
     pub of: Of,
-    /// The seed.
     pub seed: u64,
-    /// Nodes; three of them hold each group.
+    /// The number of nodes. Each group has three voters.
     pub nodes: u64,
-    /// Groups beside the catalog's.
+    /// The number of groups, apart from the catalog's.
     pub shards: u64,
-    /// How long things go wrong.
+    /// How long faults are injected.
     pub fault_phase: u64,
-    /// How long it may take after that until everything works.
+    /// The time allowed for recovery after the faults.
     pub calm: u64,
-    /// How long it lasts after that at least: what no client asks for must happen by itself.
+    /// The minimum running time after the faults, in which background work must proceed without being prompted by clients.
     pub quiet: u64,
     /// Clients, each with one call at a time.
     pub clients: u64,
-    /// The wires in the fault phase.
+    /// The network conditions during the fault phase.
     pub wires: Wires,
     /// Power cuts of one node.
     pub crashes: Rate,
-    /// A node is paused, as a stopped process is.
+    /// A node is paused, as if by SIGSTOP.
     pub stands: Rate,
     /// A node is paused too briefly to lose its groups.
     pub freezes: Rate,
     /// One disk, or every disk, is slow for a while.
     pub slow_disks: Rate,
-    /// Some wires are cut.
+    /// The network is partitioned.
     pub cuts: Rate,
-    /// A disk refuses a write of the log, and its node ends.
+    /// A log write fails, which stops the node.
     pub disks: Rate,
-    /// The checkpoint store refuses for a while.
+    /// The checkpoint store fails for a while.
     pub stores: Rate,
     /// Leaderships are handed over.
     pub transfers: Rate,
-    /// A voter is replaced by a node that holds nothing.
+    /// A voter is replaced by a spare node.
     pub moves: Rate,
     /// A node loses its disk, and others take its place.
     pub losses: Rate,
-    /// A write of the log takes up to so many microseconds.
+    /// The maximum latency of a log write, in microseconds.
     pub write_takes: u64,
-    /// The disk of history refuses a write, and its node ends. Of shards only, as all that follows.
+    /// A history write fails, which stops the node. This field and the following ones apply only to shards.
     pub histories: Rate,
-    /// The clocks of nodes go wrong by so many microseconds at most.
+    /// The maximum clock skew, in microseconds.
     pub skew: i64,
     /// A node's clock jumps ahead or back.
     pub clock_jumps: Rate,
-    /// An owner waits so long for an entry, in milliseconds.
+    /// How long an owner waits for an entry to be committed.
     pub deadline: u64,
-    /// One in so many calls that are neither a look nor a repetition is a command of an operator; 0: none.
+    /// One in this many new inputs is an operator command, or none if it is 0.
     pub commands: u64,
     /// A version of the journey is published.
     pub publishes: Rate,
@@ -83,7 +81,7 @@ pub struct Plan {
 }
 
 impl Plan {
-    /// The world of a seed.
+    /// A seed's plan for lists.
     pub fn of(seed: u64) -> Plan {
         let dice = &mut Dice::new(seed ^ 0x5eed);
         let mut rate = |often: u64| match dice.below(5) {
@@ -143,18 +141,18 @@ impl Plan {
             merges: 0,
             batches: 0,
             audiences: 0,
-            // drawn last: without it a seed is the world that it was
+            // New parameters are drawn last, so that existing seeds keep their other values.
             losses: [0, 0, 4_000][dice.below(3) as usize],
             freezes: [0, 0, 1_500][dice.below(3) as usize],
             slow_disks: [0, 0, 4_000][dice.below(3) as usize],
         }
     }
 
-    /// The world of shards of a seed.
+    /// A seed's plan for shards.
     pub fn of_shards(seed: u64) -> Plan {
         let plan = Plan::of(seed);
         let dice = &mut Dice::new(seed ^ 0x5eed_5eed);
-        // drawn apart: without them a seed is the world that it was before there were any
+        // A separate generator keeps these parameters from changing a seed's other values.
         let by_hand = &mut Dice::new(seed ^ super::shards::OPERATORS);
         Plan {
             of: Of::Shards,

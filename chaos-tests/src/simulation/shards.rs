@@ -1,6 +1,6 @@
-//! Worlds in which each group beside the catalog's is a real shard of the node: owner, proposer, actors, scheduler, receipts
-//! and history. Simulated are its clock, its history's disk, the endpoint, and the catalog, which arrives at each node at a
-//! time of its own ([`publishing`]). APIs and forwarding are not in these worlds.
+//! Simulations in which every group but the catalog's is a real shard, with its owner, proposer, actors, scheduler, receipts and
+//! history. The clock, the history's disk, the endpoint and the catalog are simulated. Catalog changes reach each node at a
+//! different time ([`publishing`]). APIs and forwarding are not included.
 
 pub mod audiences;
 pub mod backups;
@@ -23,13 +23,13 @@ use books::{Bounds, Finals};
 use sojourn_cluster::GroupId;
 use std::sync::Arc;
 
-/// What operators and publishers draw follows from the seed xor this.
+/// Mixed into the seed to give operators and publishers their own random numbers.
 pub const OPERATORS: u64 = 0x4a4d_0001;
-/// How often every customer is resumed once the faults have ended: not every call finds the owner.
+/// How many resume commands each customer gets after the faults, since not every call reaches the owner.
 pub const RESUMES: u64 = 3;
 
 impl World {
-    /// All customers of every shard, as its owner has them.
+    /// Reads every shard's customers from its owner.
     pub(super) fn all_customers(&self, common: &Common) -> Result<Finals, String> {
         let mut all = Finals::new();
         for group in &self.groups {
@@ -48,7 +48,7 @@ impl World {
         Some(owner.replica(group)?.lead()?.shard.clone())
     }
 
-    /// What the checkers are given of this world.
+    /// The times and clock tolerance that the checkers need.
     pub(super) fn bounds(&self) -> Bounds {
         Bounds {
             end: (
@@ -63,7 +63,7 @@ impl World {
         }
     }
 
-    /// What a shard has still to do: timers that were due some time ago, actions that are owed.
+    /// Lists the shards' unfinished work, such as overdue timers and pending actions.
     pub(super) fn left_to_do(&self) -> Vec<String> {
         let Some(common) = &self.common else {
             return Vec::new();
@@ -87,7 +87,7 @@ impl World {
         left
     }
 
-    /// How many customers of each shard there may be by then: new ones come all the time.
+    /// The number of customers per shard at a given time, which grows steadily.
     pub(super) fn customers(&self, now: u64) -> u64 {
         4 + now / 400_000
     }

@@ -1,17 +1,15 @@
-//! From a broken world to a smaller one that is broken too: without the faults that it does not need, shorter, with fewer
-//! clients.
-//!
-//! It does not know what is broken: the caller runs each candidate and says.
+//! Shrinks a failing simulation to one that still fails, with fewer faults, fewer clients and a shorter run. The caller runs each
+//! candidate and decides whether it fails.
 
 use super::net::Wires;
 use super::seed::Plan;
 
-/// Worlds that are run for one that is made smaller, at most.
+/// The maximum number of candidates to run.
 const RUNS: usize = 120;
 /// The shortest fault phase that is tried, in milliseconds.
 const SHORTEST: u64 = 500;
 
-/// What can be set in a plan by its name.
+/// The plan's parameters that can be overridden.
 pub const NAMES: [&str; 24] = [
     "crashes",
     "stands",
@@ -39,13 +37,10 @@ pub const NAMES: [&str; 24] = [
     "fault_phase",
 ];
 
-/// Something that is another than the seed says, as `name=number`.
+/// An override of one parameter, written as `name=number`.
 pub type Setting = (&'static str, u64);
 
-/// Reads `name=number`.
-///
-/// # Errors
-/// A text: there is no such name, or it is no number.
+/// Parses `name=number`.
 pub fn setting(text: &str) -> Result<Setting, String> {
     let refuse = || {
         format!(
@@ -58,7 +53,7 @@ pub fn setting(text: &str) -> Result<Setting, String> {
     Ok((name, number.parse().map_err(|_| refuse())?))
 }
 
-/// Sets something in a plan. Wires are good, whatever the number is.
+/// Applies an override. `wires` ignores its number, and makes the network reliable.
 pub fn set(plan: &mut Plan, (name, number): Setting) {
     match name {
         "crashes" => plan.crashes = number,
@@ -88,7 +83,7 @@ pub fn set(plan: &mut Plan, (name, number): Setting) {
     }
 }
 
-/// What would make a world smaller in one respect, the smallest first.
+/// Smaller values to try for one parameter, in ascending order.
 fn candidates(plan: &Plan, name: &'static str) -> Vec<u64> {
     let halves = |from: u64, least: u64| {
         let halved = (1..=3).rev().map(|n| from >> n);
@@ -103,7 +98,7 @@ fn candidates(plan: &Plan, name: &'static str) -> Vec<u64> {
     }
 }
 
-/// The settings with which a broken world becomes smaller and `is_broken` still says so.
+/// Finds overrides that make a plan smaller while `is_broken` still holds.
 pub fn shrink(plan: &Plan, mut is_broken: impl FnMut(&Plan) -> bool) -> Vec<Setting> {
     let (mut least, mut settings, mut runs) = (plan.clone(), Vec::<Setting>::new(), 0);
     loop {

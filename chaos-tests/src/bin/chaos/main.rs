@@ -1,8 +1,8 @@
-//! A chaos run on real processes: three to five nodes under load, with faults by a schedule drawn from a seed, then repaired;
-//! what clients recorded is held against the promises, and a report says what was done and what was seen.
+//! Runs three to five real nodes under load, injects faults on a seeded schedule, and repairs them. It then checks the clients'
+//! history against the invariants and writes a report.
 //!
-//! Exit codes: 0 clean, 10 a promise about safety was broken, 11 something did not work after the faults (or ended without
-//! a clear message), 12 the run itself failed, 2 usage.
+//! Exit codes: 0 for a clean run, 10 for a safety violation, 11 for a liveness violation or an exit without a clear message, 12
+//! if the harness failed, and 2 for a usage error.
 
 use anyhow::{Context, Result};
 use clap::Parser;
@@ -68,7 +68,6 @@ async fn main() -> ExitCode {
         );
         return ExitCode::from(2);
     }
-    // drawn once, and printed
     let seed = args
         .seed
         .unwrap_or_else(|| u64::from(rand::random::<u32>()));
@@ -100,7 +99,7 @@ async fn main() -> ExitCode {
     }
 }
 
-/// Runs the plan and writes the report, also when the run itself failed.
+/// Runs the plan and writes the report, even if the harness fails.
 async fn run_and_report(plan: &Plan, to: &Path) -> Result<Option<About>> {
     let write = |text: &str| {
         std::fs::write(to, text)
@@ -124,7 +123,7 @@ async fn run_and_report(plan: &Plan, to: &Path) -> Result<Option<About>> {
     }
 }
 
-/// What is run, as far as the work tree says.
+/// The commit under test, according to `git describe`.
 fn commit() -> String {
     let mut git = Command::new("git");
     git.current_dir(binary::workspace())

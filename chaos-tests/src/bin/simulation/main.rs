@@ -1,7 +1,7 @@
-//! Simulated worlds, one seed each: runs them, prints what was broken, and how to run the same one again.
+//! Runs seeded simulations, and prints each violation with the command that reproduces it.
 //!
-//! Exit codes: 0 clean, 10 a promise about safety was broken, 11 something did not work after the end of the faults, 12 a
-//! world crashed, 13 the same seed was another world the second time, 2 usage.
+//! Exit codes: 0 for a clean run, 10 for a safety violation, 11 for a liveness violation, 12 if a simulation crashed, 13 if two
+//! runs of one seed differed, and 2 for a usage error.
 
 use anyhow::Context;
 use clap::Parser;
@@ -59,7 +59,7 @@ enum OfArg {
     Shards,
 }
 
-/// A world's own time, and the node that speaks.
+/// Prefixes log lines with the simulated time and the current node.
 struct WorldTime;
 
 impl FormatTime for WorldTime {
@@ -112,7 +112,7 @@ enum Bug {
     IgnoredBatchMarks,
 }
 
-/// Puts back what is to be put back; says whether anything is.
+/// Reintroduces the bug that `--bug` names. Returns whether there is one.
 #[cfg(feature = "put-back")]
 fn put_back(args: &Args) -> bool {
     use sojourn_cluster::bugs;
@@ -140,7 +140,7 @@ fn put_back(_args: &Args) -> bool {
     false
 }
 
-/// How bad it is; the worst one is the exit code.
+/// The kind of failure. The most serious one becomes the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Bad {
     Not = 0,
@@ -156,7 +156,6 @@ fn main() -> ExitCode {
         eprintln!("error: {error:#}");
         return ExitCode::from(2);
     }
-    // drawn once, and printed
     let first = args
         .seed
         .unwrap_or_else(|| u64::from(rand::random::<u32>()));
@@ -169,7 +168,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// The worlds of a seed, as far as they are asked for: a bug that only shards can have is looked for in theirs.
+/// The requested simulations of a seed. With `--bug`, the default is the kind that can find that bug.
 fn plans(args: &Args, seed: u64) -> Vec<Plan> {
     let of = args.of.or_else(|| where_to_look(args));
     let lists = (of != Some(OfArg::Shards)).then(|| Plan::of(seed));
@@ -183,7 +182,7 @@ fn plans(args: &Args, seed: u64) -> Vec<Plan> {
     lists.into_iter().chain(shards).map(set).collect()
 }
 
-/// How to run a world again.
+/// The command that reproduces a simulation.
 fn again(plan: &Plan, settings: &[Setting]) -> String {
     let of = of(plan);
     let set: String = settings
@@ -288,7 +287,7 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
         sum.faults,
         worst.len()
     )?;
-    // safety before liveness, liveness before a crash: by the number, the smallest that is not 0
+    // The lowest code is the most serious: safety, then liveness, then a crash.
     Ok(worst
         .into_iter()
         .min_by_key(|bad| *bad as u8)
@@ -304,7 +303,7 @@ fn how_bad(plan: &Plan) -> Bad {
     }
 }
 
-/// Runs one world; a panic in it is a crash of the world.
+/// Runs one simulation, and reports a panic as a crash.
 fn once(plan: &Plan) -> Result<Ended, String> {
     let ended = catch_unwind(AssertUnwindSafe(|| simulation::run(plan)));
     match ended {

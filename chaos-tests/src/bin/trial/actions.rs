@@ -1,4 +1,4 @@
-//! Webhooks to a real receiver while their owners are killed: each has to arrive, and some arrive twice.
+//! Sends webhooks to a real receiver while shard owners are killed. Every webhook must arrive at least once.
 
 use crate::machine::{load, say, shown};
 use crate::senders::start_all;
@@ -20,7 +20,7 @@ stages:
     enter: [{ webhook: { to: receiver, body: { who: "{{ customer.id }}" } } }]
     end: done
 "#;
-/// How long the last ones may take.
+/// The timeout for the webhooks to arrive.
 const WITHIN: Duration = Duration::from_secs(600);
 
 #[derive(Debug, clap::Args)]

@@ -1,4 +1,4 @@
-//! What a signal takes on disk in the long run, and what backup and restore cost.
+//! Measures the long-term disk use per signal, and the cost of a backup and a restore.
 
 use crate::machine::say;
 use anyhow::{Result, ensure};
@@ -19,7 +19,7 @@ pub struct Args {
     cluster: crate::Cluster,
 }
 
-/// An order of a shop. Its id and its session are random, and do not compress.
+/// A shop order. Its ID and session are random, so they do not compress.
 fn signal(chance: &mut impl RngExt, customers: u64) -> Result<Signal> {
     let channel = ["web", "app", "store", "phone"][chance.random_range(0..4)];
     let data = serde_json::json!({
@@ -44,7 +44,7 @@ fn bytes_in(path: &Path) -> Result<u64> {
 }
 
 pub async fn run(args: &Args) -> Result<bool> {
-    // as over weeks, when a checkpoint seldom has two signals of one customer
+    // Frequent checkpoints imitate weeks of traffic, in which a checkpoint rarely has two signals for one customer.
     let mut server = Server::start(
         args.cluster
             .setup()
@@ -62,7 +62,7 @@ pub async fn run(args: &Args) -> Result<bool> {
             ensure!(matches!(outcome, Outcome::Done(_)), "{outcome:?}");
         }
     }
-    // compactions end; a start deletes the tables that they have replaced
+    // Let compactions finish. The restart then deletes the tables that they replaced.
     tokio::time::sleep(Duration::from_secs(15)).await;
     server.crash().await?;
     for part in ["history/keyspaces", "history", "checkpoints", "log"] {

@@ -1,4 +1,4 @@
-//! Owners killed under load, again and again: for how long no client got an answer.
+//! Repeatedly kills owners under load, and measures how long clients go without a response.
 
 use crate::machine::{load, middle_and_worst, say, shown};
 use anyhow::{Context, Result, ensure};
@@ -11,15 +11,15 @@ use sojourn_chaos_tests::process::Setup;
 use sojourn_chaos_tests::wait::until;
 use std::time::{Duration, Instant};
 
-/// How long it is measured what the machine takes.
+/// How long to measure the maximum throughput.
 const MEASURE: Duration = Duration::from_secs(8);
-/// The first moments of a load are not measured: connections are made and customers begin.
+/// The unmeasured warm-up, during which connections are opened and executions start.
 const WARM: Duration = Duration::from_secs(3);
-/// A node is away at least this long.
+/// The minimum downtime of a killed node.
 const AWAY: Duration = Duration::from_secs(3);
-/// How long it may take until every shard answers again.
+/// The timeout for every shard to respond again.
 const ANSWERS: Duration = Duration::from_secs(60);
-/// What is looked at after the cluster is whole again: shards go back to their preferred owners.
+/// How long to keep measuring after recovery, while shards return to their preferred owners.
 const AFTER: Duration = Duration::from_secs(4);
 
 #[derive(Debug, clap::Args)]
@@ -55,7 +55,6 @@ impl Args {
     }
 }
 
-/// What one kill did.
 struct Kill {
     gap: Duration,
     slowest: Duration,
@@ -102,15 +101,15 @@ pub async fn run(args: &Args) -> Result<bool> {
     Ok(whole)
 }
 
-/// What came of owners that were killed under an open loop.
+/// The result of killing owners under an open-loop load.
 pub struct Killed {
-    /// The longest time without an answer of each kill, the median and the worst.
+    /// The median and the maximum, over all kills, of the longest gap in service.
     pub gap: (Duration, Duration),
     /// Signals without a receipt.
     pub failed: usize,
 }
 
-/// Kills owners at half the rate that the machine takes.
+/// Kills owners while sending at half the maximum throughput.
 pub async fn open_loop(kills: u32, setup: Setup) -> Result<Killed> {
     let args = Args {
         kills,
@@ -140,7 +139,7 @@ pub async fn open_loop(kills: u32, setup: Setup) -> Result<Killed> {
     })
 }
 
-/// What the machine takes.
+/// Measures the maximum throughput, in signals per second.
 async fn measure(args: &Args, cluster: &Cluster) -> Result<f64> {
     let plan = args.plan(Pace::InFlight(args.in_flight), "measure");
     let loading = Load::start(cluster.client()?, plan);
@@ -157,7 +156,6 @@ async fn measure(args: &Args, cluster: &Cluster) -> Result<f64> {
     Ok(books.rate(from, until))
 }
 
-/// What came of some kills under one load.
 struct Series {
     kills: Vec<Kill>,
     failed: usize,
@@ -218,7 +216,7 @@ async fn series(
     })
 }
 
-/// Kills one node, waits until all shards answer, starts it again, waits until the cluster is whole.
+/// Kills one node, restarts it once all shards respond, and waits until the cluster is healthy.
 async fn one(
     cluster: &mut Cluster,
     loading: &Load,

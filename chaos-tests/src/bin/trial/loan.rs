@@ -1,4 +1,4 @@
-//! The loan file, all of it, into three nodes, with each thing that may happen in the middle.
+//! Imports the whole loan file into three nodes, with each kind of incident midway.
 
 use crate::machine::{load, say, shown};
 use anyhow::{Context, Result, ensure};
@@ -71,7 +71,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         part.expected.applications.len(),
         args.cluster.shards
     ))?;
-    // chance itself is repeatable: the first seed is printed with each run's own
+    // Each run prints its own seed, so that it can be repeated alone.
     let mut seeds = chance::of(chance::seed()?);
     let mut exact = true;
     for (what, incident) in [
@@ -118,7 +118,7 @@ async fn once(args: &Args, incident: Incident, part: &Part, seed: u64) -> Result
         setup.binary = args.from.as_ref().map(std::path::absolute).transpose()?;
     }
     let mut cluster = Cluster::start(3, setup).await?;
-    // after a replacement, or an upgrade, every timeline and every receipt must be there
+    // After a replacement or an upgrade, check every timeline and receipt instead of a sample.
     let replaced = matches!(incident, Incident::Replace | Incident::Upgrade);
     let look = Closeness {
         timelines: if replaced { 1 } else { 20 },

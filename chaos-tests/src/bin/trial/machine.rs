@@ -1,4 +1,4 @@
-//! What a figure depends on besides the code: the commit, the machine and its load. And how figures are written.
+//! Describes the conditions of a measurement (commit, machine and load), and formats results.
 
 use anyhow::{Context, Result};
 use sojourn_chaos_tests::binary;
@@ -6,19 +6,18 @@ use std::io::Write;
 use std::process::Command;
 use std::time::Duration;
 
-/// Writes a line of the report at once.
+/// Prints and flushes a line of the report.
 pub fn say(line: std::fmt::Arguments<'_>) -> Result<()> {
     let mut out = std::io::stdout().lock();
     writeln!(out, "{line}")?;
     Ok(out.flush()?)
 }
 
-/// The first lines of every report.
 pub fn head() -> Result<()> {
     say(format_args!("{}", about()?))
 }
 
-/// Of which commit, on which machine, when.
+/// Describes the commit, the build, the machine and the current time.
 pub fn about() -> Result<String> {
     let git = |args: &[&str]| -> Result<String> {
         let output = Command::new("git")
@@ -49,14 +48,14 @@ pub fn about() -> Result<String> {
     ))
 }
 
-/// The machine's load, as it says itself.
+/// The machine's load averages.
 pub fn load() -> Result<String> {
     let text = std::fs::read_to_string("/proc/loadavg")?;
     let figures: Vec<&str> = text.split(' ').take(3).collect();
     Ok(format!("load {}", figures.join(" ")))
 }
 
-/// Milliseconds, or seconds from ten of them.
+/// Formats a duration in milliseconds, or in seconds if it is at least ten seconds.
 pub fn shown(time: Duration) -> String {
     if time < Duration::from_secs(10) {
         format!("{} ms", time.as_millis())
@@ -65,7 +64,7 @@ pub fn shown(time: Duration) -> String {
     }
 }
 
-/// The middle and the worst of some times; `-` when there are none.
+/// Formats the median and the maximum, or `-` if there are no values.
 pub fn middle_and_worst(mut times: Vec<Duration>) -> String {
     times.sort_unstable();
     match (times.get(times.len().saturating_sub(1) / 2), times.last()) {
@@ -80,7 +79,7 @@ pub fn middle_and_worst(mut times: Vec<Duration>) -> String {
 pub fn cpu(process: Option<u32>) -> Result<f64> {
     let process = process.context("the server does not run")?;
     let stat = std::fs::read_to_string(format!("/proc/{process}/stat"))?;
-    // the name may have spaces: what is counted comes after its bracket
+    // The process name may contain spaces, so fields are counted from its closing bracket.
     let rest = stat.rsplit_once(')').context("no such form of stat")?.1;
     let fields: Vec<&str> = rest.split_whitespace().collect();
     let ticks = |at: usize| fields.get(at).and_then(|f| f.parse::<u64>().ok());

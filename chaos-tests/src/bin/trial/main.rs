@@ -1,6 +1,5 @@
-//! Trials: a cluster of three real nodes on this machine, something that happens to it, and a report of what came of it.
-//! Not tests: they take minutes to hours, and their figures are for people. The exit code says whether what must be exact
-//! was: 0 yes, 1 no.
+//! Benchmarks and long-running scenarios with real nodes on this machine. They take minutes to hours, and print their
+//! measurements. The exit code is 1 if a check fails.
 
 mod access;
 mod actions;

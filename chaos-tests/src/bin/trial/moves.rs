@@ -1,5 +1,4 @@
-//! A node joins, one is drained, a dead one is replaced, with many executions and under load: how long it takes, what
-//! clients notice, and how even it is afterwards.
+//! Adds, drains and replaces nodes of a loaded cluster. Measures the duration, the effect on clients and the final balance.
 
 use crate::machine::{load, say, shown};
 use anyhow::{Context, Result, ensure};
@@ -9,17 +8,17 @@ use sojourn_chaos_tests::wait::until;
 use sojourn_client::wire::{ClusterStatus, NodeState};
 use std::time::{Duration, Instant};
 
-/// How long it is measured what the machine takes, and how even the load is in calm.
+/// How long to measure the baseline throughput.
 const MEASURE: Duration = Duration::from_secs(8);
-/// The first moments of a load are not measured.
+/// The unmeasured warm-up.
 const WARM: Duration = Duration::from_secs(3);
-/// How long making the executions may take.
+/// The timeout for creating the executions.
 const LOADING: Duration = Duration::from_secs(1_800);
-/// How long a dead node may be unnoticed.
+/// The timeout for the cluster to notice a dead node.
 const MISSED: Duration = Duration::from_secs(60);
-/// What the customers' names begin with.
+/// The prefix of the customers' names.
 const MADE: &str = "made";
-/// How far from even, as a part.
+/// The allowed deviation from an even distribution, as a fraction of the mean.
 const EVEN: f64 = 0.25;
 
 #[derive(Debug, clap::Args)]
@@ -50,7 +49,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         args.cluster.shards,
         load()?
     ))?;
-    // the same customers, each woken in turn, with signals that they have not had
+    // Wake the same customers in turn, with new signal IDs.
     let plan = Plan {
         pace: Pace::Rate(rate),
         customers: args.executions,
@@ -75,7 +74,7 @@ pub async fn run(args: &Args) -> Result<bool> {
     cluster.drain(0).await?;
     let status = cluster.whole(3).await?;
     even &= report("the first node drained", &loading, begun, before, &status)?;
-    // empty: it goes unnoticed
+    // The node has been drained, so clients do not notice its removal.
     cluster.remove(0).await?;
     cluster.gone(0).await?;
 
@@ -116,7 +115,7 @@ pub async fn run(args: &Args) -> Result<bool> {
     Ok(even && books.failed.is_empty())
 }
 
-/// Makes the executions; gives how many a second.
+/// Creates the executions, and returns their rate per second.
 async fn make(args: &Args, cluster: &Cluster) -> Result<f64> {
     let plan = Plan {
         pace: Pace::InFlight(args.in_flight.min(args.executions)),
@@ -141,7 +140,7 @@ async fn make(args: &Args, cluster: &Cluster) -> Result<f64> {
     Ok(books.rate(begun + WARM.min(until.duration_since(begun) / 2), until))
 }
 
-/// Reports what has just ended; returns whether it is even.
+/// Reports on the phase that has just ended. Returns whether owners and replicas are balanced.
 fn report(
     what: &str,
     loading: &Load,

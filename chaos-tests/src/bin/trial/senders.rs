@@ -7,7 +7,7 @@ use sojourn_client::{Client, Outcome, Signal};
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
-/// Signals without an answer at once.
+/// The maximum number of unacknowledged signals.
 const IN_FLIGHT: usize = 256;
 
 /// Sends one signal for each numbered customer. `when` is a time to put in its data.
@@ -35,7 +35,7 @@ async fn start(client: &Client, kind: &str, number: usize, when: Option<&str>) -
         match client.send(signal.clone()).await {
             Ok(Outcome::Done(_)) => return Ok(()),
             Ok(Outcome::Refused(error)) => return Err(error.into()),
-            // the same again is safe
+            // Resending is safe, because the ID is the same.
             Ok(Outcome::Unknown(_)) => {}
             Err(error) if error.is_retryable() => {}
             Err(error) => return Err(error.into()),

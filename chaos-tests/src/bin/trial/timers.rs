@@ -1,5 +1,5 @@
-//! Timers that are due in the same second, and as many that were due while the server was down: all fire, and signals are answered
-//! meanwhile.
+//! Checks that a burst of timers fires completely while signals are still served. The timers are first due in the same second,
+//! and then overdue after downtime.
 
 use crate::machine::{load, say, shown};
 use crate::senders::{start_all, ticking, times};
@@ -19,13 +19,13 @@ stages:
   - { stage: waits, transitions: [{ to: fired, at: vars.when }] }
   - { stage: fired, end: done }
 "#;
-/// How long it is measured how signals are answered in calm.
+/// How long to measure the baseline latency of signals.
 const CALM: Duration = Duration::from_secs(8);
-/// The first moments of a load are not measured.
+/// The unmeasured warm-up.
 const WARM: Duration = Duration::from_secs(3);
-/// How long firing may take.
+/// The timeout for all timers to fire.
 const WITHIN: Duration = Duration::from_secs(900);
-/// How long the server is down, by its clock.
+/// The simulated downtime.
 const DOWN: Duration = Duration::from_secs(3_600);
 
 #[derive(Debug, clap::Args)]
@@ -130,7 +130,7 @@ pub async fn run(args: &Args) -> Result<bool> {
     Ok(good)
 }
 
-/// Waits until all have fired.
+/// Waits until all timers have fired.
 async fn fired(
     client: &Client,
     ticks: &Load,
@@ -153,7 +153,7 @@ pub struct Burst {
     pub took: Duration,
     /// The p50 and p99 latency of signals meanwhile.
     pub latency: (Duration, Duration),
-    /// The same just before.
+    /// The p50 and p99 latency just before the burst.
     pub calm: (Duration, Duration),
 }
 

@@ -1,10 +1,9 @@
-//! **Applied at most once.** No signal and no timer is twice in a customer's records, whatever was sent again by any
-//! client, and the events of each execution are numbered without gap or repetition.
+//! **Applied at most once.** No signal or timer occurs twice in a customer's timeline, however often clients resend. Each
+//! execution's events are numbered consecutively.
 
 use crate::history::{Finals, History};
 use crate::invariants::once::once;
 
-/// What was applied twice, or left a gap.
 pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     let each = finals.timelines.iter().filter_map(|(customer, entries)| {
         let found = once(&history.name(*customer), entries);

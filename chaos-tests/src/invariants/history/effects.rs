@@ -1,5 +1,5 @@
-//! **Effects owed are effects settled.** Every webhook that a timeline says is owed arrived, at least once, after it was
-//! decided, under one key and with one body, and was settled; and none arrived that no timeline owes.
+//! **Every pending action is settled.** Each webhook in a timeline arrives at least once after its decision, always with the same
+//! key and body, and is settled. No other webhook arrives.
 
 use crate::history::{Finals, History};
 use crate::hook::Got;
@@ -8,10 +8,9 @@ use crate::invariants::events;
 use sojourn_client::wire::event::{What, action_outcome::Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What was not done, not owed, or done otherwise.
 pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
-    // the key: execution, number of the event, place in its list
+    // A key consists of the execution, the event number and the action's index.
     let mut arrived: BTreeMap<&str, Vec<Got>> = BTreeMap::new();
     for got in &finals.got {
         let execution = got.key.split('.').next().unwrap_or_default();
@@ -69,14 +68,14 @@ mod tests {
         let cases: [(&str, Change, usize); 8] = [
             ("done", |_| (), 0),
             ("twice, the same", |f| f.got.push(f.got[0].clone()), 0),
-            // by what is settled as done
+            // The action is still marked as done.
             ("never arrived", |f| f.got.clear(), 1),
             (
                 "never settled",
                 |f| drop_event(f, |w| matches!(w, What::Settled(_))),
                 1,
             ),
-            // it arrived all the same; and the result has nothing to be of
+            // The webhook arrived anyway, and its result refers to no action.
             (
                 "never owed",
                 |f| drop_event(f, |w| matches!(w, What::Action(_))),

@@ -1,26 +1,24 @@
-//! **Reads are linearizable.** For each customer there is one order of all signals and reads that every answer agrees with,
-//! and in which whatever was answered before another call began comes before that call.
+//! **Reads are linearizable.** Each customer's signals and reads have a total order that agrees with every response, and with
+//! real time: a call that returned before another started comes first.
 //!
-//! The records are the order of the signals, and each says how far its execution was after it (run, events); a read says the
-//! same of what it saw. So it is enough to compare places, as in [`crate::invariants::simulation::linearizable`]. What timers and
-//! results of actions did in between no client called for; it has no interval. A read's position must not lie before that of a
-//! receipt that was given before it began.
+//! The timeline orders the signals. Both entries and reads give the execution's run and event count, so it is enough to compare
+//! those, as in [`crate::invariants::simulation::linearizable`]. Timers and action results are not client calls, and have no
+//! interval. A read's log position must also not precede that of a receipt issued before the read started.
 
 use crate::history::{ExecutionRead, Finals, History, place_after};
 use std::collections::BTreeMap;
 
-/// One call that has its place in the order.
+/// A call and its position in the total order.
 struct Placed {
     begun: u64,
     ended: u64,
-    /// How far it was; a read comes after the signal that brought it there.
+    /// The execution's progress, and whether this is a read. A read sorts after the signal whose result it saw.
     place: (ExecutionRead, bool),
-    /// The index in the shard's log, of a signal's decision and of a read.
+    /// The log index of the signal's decision, or of the read.
     index: Option<u64>,
     what: String,
 }
 
-/// What fits into no order.
 pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     let mut customers: BTreeMap<usize, Vec<Placed>> = BTreeMap::new();
@@ -28,7 +26,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     for ((customer, id), attempts) in history.by_signal() {
         let at = places.get(&(customer, id)).and_then(|at| at.first());
         let entry = at.and_then(|at| finals.of(customer).get(*at));
-        // one that is missing is another promise's
+        // `never_lost` reports missing signals.
         let Some((entry, place)) = entry.and_then(|e| Some((e, place_after(e)?))) else {
             continue;
         };
@@ -48,7 +46,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
                 begun: look.begun,
                 ended: look.ended,
                 place: (*place, true),
-                // no such customer: at no position
+                // A read of an unknown customer has no log position.
                 index: (*index > 0).then_some(*index),
                 what: format!("a read by client {} of {place:?}", look.client),
             });
@@ -56,7 +54,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     }
     for (customer, mut placed) in customers {
         let name = history.name(customer);
-        // by the order: whatever began after something later in it had ended is misplaced
+        // A call is out of order if it started after one of its successors had returned.
         placed.sort_by_key(|p| (p.place, p.begun));
         let wrong = |p: &Placed, first: &Placed| first.place > p.place;
         broken.extend(backwards(&placed, wrong).map(|(later, first)| {
@@ -78,7 +76,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     broken
 }
 
-/// The pairs of calls in the wrong order, of each call the first one to have ended of those behind it.
+/// Pairs each out-of-order call with whichever of its successors returned first.
 fn backwards<'a>(
     sorted: &'a [Placed],
     wrong: impl Fn(&Placed, &Placed) -> bool + 'a,
@@ -106,7 +104,7 @@ mod tests {
             client: 1,
             begun,
             ended,
-            // the records of the tests are at the index of their event
+            // In these fixtures, the log index equals the event count.
             saw: Ok((
                 ExecutionRead {
                     run: u32::from(events > 0),
@@ -137,7 +135,7 @@ mod tests {
                 vec![read(1, 21, 40), read(2, 21, 29)],
                 0,
             ),
-            // by what it shows, and by its position
+            // Both the read's result and its log position are violations.
             ("a read that misses a signal", vec![read(1, 31, 40)], 2),
             ("a read that found no one", vec![read(0, 31, 40)], 1),
             ("a read from the future", vec![read(2, 11, 15)], 1),

@@ -1,4 +1,4 @@
-//! Histories made by hand, for the tests of the checkers: one customer, whose records have one event each.
+//! Fixtures for the checkers' tests: a single customer, with one event per timeline entry.
 
 use crate::history::{Answer, Attempt, Finals, History, SOURCE};
 use crate::hook::Got;
@@ -12,12 +12,12 @@ use sojourn_client::wire::{
 use sojourn_client::{Identifier, Part, Receipt};
 use std::collections::BTreeMap;
 
-/// The execution of the one customer.
+/// The ID of the customer's execution.
 const EXECUTION: &str = "c-j-1";
 /// When the timer of [`with_timer`] is due.
 pub const DUE: i64 = 5_000_000;
 
-/// A signal sent by client 0 at a time, and answered at one, or never.
+/// An attempt by client 0. Without `answered`, its outcome is unknown.
 pub fn sent(id: &str, begun: u64, answered: Option<u64>) -> Attempt {
     let answer = match answered {
         Some(_) => Answer::Receipt(Box::new(receipt(id))),
@@ -62,7 +62,6 @@ fn receipt(id: &str) -> Receipt {
     }
 }
 
-/// What the client did.
 pub fn history(attempts: Vec<Attempt>) -> History {
     History {
         customers: vec![Identifier::new("id", "Zoë")],
@@ -72,7 +71,7 @@ pub fn history(attempts: Vec<Attempt>) -> History {
 }
 
 fn record(place: usize, cause: cause::Cause, what: What) -> TimelineEntry {
-    // events are counted from 0, positions from 1
+    // Events are numbered from 0, and log positions from 1.
     let (number, index) = (place as u64, place as u64 + 1);
     TimelineEntry {
         position: Some(Position { shard: 0, index }),
@@ -118,14 +117,14 @@ fn of(entries: Vec<TimelineEntry>) -> Finals {
     }
 }
 
-/// The records of these signals.
+/// A timeline with these signals.
 pub fn finals(ids: &[&str]) -> Finals {
     let records = ids.iter().enumerate();
     let each = records.map(|(place, id)| signal(place, id, What::Started(Started::default())));
     of(each.collect())
 }
 
-/// A webhook that was owed, arrived and is settled.
+/// A timeline with a webhook that was delivered and settled.
 pub fn with_effect() -> Finals {
     let owed = Action {
         kind: "webhook".into(),
@@ -186,7 +185,6 @@ pub fn with_timer() -> Finals {
     finals
 }
 
-/// Changes all events.
 pub fn change_event(finals: &mut Finals, change: impl Fn(&mut Event)) {
     let entries = finals.timelines.values_mut().flatten();
     let events = entries
@@ -195,7 +193,7 @@ pub fn change_event(finals: &mut Finals, change: impl Fn(&mut Event)) {
     events.for_each(change);
 }
 
-/// Takes the records with such an event away.
+/// Removes the entries that contain a matching event.
 pub fn drop_event(finals: &mut Finals, which: fn(&What) -> bool) {
     for entries in finals.timelines.values_mut() {
         entries.retain(|entry| {

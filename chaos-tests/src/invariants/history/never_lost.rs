@@ -1,12 +1,10 @@
-//! **What was acknowledged is never lost, and stays in order.** A signal with a receipt is in its customer's records,
-//! once. Whatever was acknowledged before another signal of the same customer was sent, by any client, comes before that; and
-//! two that one client was given one after the other, both of which it got a receipt for at the first attempt, are in that
-//! order.
+//! **Acknowledged signals are never lost or reordered.** Each occurs exactly once in its customer's timeline, before any signal
+//! that was sent after its acknowledgement. Signals that one client pipelines keep their order if their first attempts succeed.
 
 use crate::history::{Answer, Attempt, Finals, History};
 use std::collections::BTreeMap;
 
-/// One signal and its place.
+/// A signal and its index in the timeline.
 struct Placed<'a> {
     id: &'a str,
     place: usize,
@@ -16,10 +14,9 @@ struct Placed<'a> {
     ended: u64,
 }
 
-/// A signal in the order of the client that was given it: its number there, its place and its id.
+/// A signal's sequence number in its client, its index in the timeline and its ID.
 type Given<'a> = (u64, usize, &'a str);
 
-/// What is missing or in the wrong order.
 pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     let places = finals.places();
@@ -48,7 +45,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
             id,
             place: *place,
             begun,
-            // without a receipt it may come as late as it likes
+            // An unacknowledged signal may be applied at any later time.
             ended: first.map_or(u64::MAX, |a| a.ended),
         });
         if let Some(own) = attempts.first()
@@ -109,7 +106,7 @@ mod tests {
             ("all there", two(), vec!["a", "b"], 0),
             ("one is lost", two(), vec!["a"], 1),
             ("one is doubled", two(), vec!["a", "b", "b"], 1),
-            // the order of time and the order of the client
+            // This violates both real-time order and the client's order.
             ("in the wrong order", two(), vec!["b", "a"], 2),
             ("handed over together", together(), vec!["a", "b"], 0),
             (

@@ -1,24 +1,24 @@
-//! **A shard has one owner.** No replica ever applied a decision of a second owner of a term (`owner_conflicts` of
-//! `/metrics`); decisions of owners that had been followed are ignored, and only during faults (`decisions_ignored`).
+//! **A shard has one owner.** No replica applies decisions from two owners in one term (the metric `owner_conflicts`). Decisions
+//! by deposed owners are ignored, and occur only during faults (`decisions_ignored`).
 
 use std::collections::BTreeMap;
 
-/// What the metrics of one process showed.
+/// One reading of a node's metrics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sample {
-    /// Its place in the cluster.
+    /// The node's index.
     pub place: usize,
-    /// The process: its counters start at 0 with each.
+    /// The process ID. Counters restart from 0 in each process.
     pub process: u32,
-    /// When, in microseconds since the run began.
+    /// Microseconds since the start of the run.
     pub at: u64,
-    /// Decisions of a second owner of a term.
+    /// Decisions by a second owner in the same term.
     pub conflicts: u64,
-    /// Decisions that were not applied, because their owner had been followed.
+    /// Decisions that were not applied because their owner had been deposed.
     pub ignored: u64,
 }
 
-/// The processes that saw two owners at any time, or decisions to ignore after `calm`.
+/// Reports the processes that ever saw two owners, or that ignored decisions after `calm`.
 pub fn check(samples: &[Sample], calm: u64) -> Vec<String> {
     let mut broken = Vec::new();
     let mut of: BTreeMap<(usize, u32), Vec<&Sample>> = BTreeMap::new();
@@ -36,7 +36,7 @@ pub fn check(samples: &[Sample], calm: u64) -> Vec<String> {
         }
         let (before, after): (Vec<&Sample>, Vec<&Sample>) =
             samples.into_iter().partition(|s| s.at < calm);
-        // a process that began after that has nothing before
+        // A process that started after the faults has no earlier sample.
         let first = before.last().map_or(0, |s| s.ignored);
         if let Some(more) = after.iter().find(|s| s.ignored > first) {
             broken.push(format!(

@@ -1,6 +1,5 @@
-//! **Receipts tell the truth.** A client that sends a signal again gets the first answer, whole, marked as a duplicate when
-//! the first had been given before; and at the position that a receipt names is the decision that it names, of that signal,
-//! which did what the receipt says.
+//! **Receipts are accurate.** A resent signal gets the complete original receipt, marked as a duplicate if the original had
+//! already been returned. A receipt's position, decision and outcome match the timeline.
 
 use crate::history::{Answer, Finals, History};
 use crate::invariants::receipts::true_of;
@@ -13,7 +12,6 @@ fn bare(receipt: &Receipt) -> Receipt {
     }
 }
 
-/// The receipts that differ from one another or from the records.
 pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for ((customer, id), attempts) in history.by_signal() {

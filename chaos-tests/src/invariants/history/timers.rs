@@ -1,5 +1,5 @@
-//! **Timers are neither lost nor early.** Each that was armed and not left behind fired once, not before it was due by the
-//! time that its record bears; one whose visit is over never fired.
+//! **Timers are neither lost nor early.** Unless it is cancelled, each timer fires exactly once, and its recorded time is not
+//! before its due time. No timer fires after its visit has ended.
 
 use crate::history::{Finals, History};
 use crate::invariants::events;
@@ -19,7 +19,7 @@ pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     broken
 }
 
-/// How many fired.
+/// The number of timers that fired.
 pub fn fired(finals: &Finals) -> usize {
     let all = finals
         .timelines

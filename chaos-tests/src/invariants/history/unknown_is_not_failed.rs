@@ -1,9 +1,8 @@
-//! **Unknown is never called failed.** A signal that was refused every time that it was sent is not in the records, now or
-//! ever; and nothing is there that no client sent.
+//! **An unknown outcome is never reported as a failure.** If every attempt to send a signal was refused, it is in no timeline.
+//! Nor is any signal that no client sent, and invalid signals get no receipt.
 
 use crate::history::{Answer, Attempt, Finals, History, signal_of};
 
-/// What is there and must not be, and what was taken and must not have been.
 pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     let signals = history.by_signal();

@@ -1,9 +1,9 @@
-//! **Everything works again after the faults.** (About liveness.) Once the cluster says that it is whole, every
-//! valid signal gets its receipt and every read its answer within its deadline.
+//! **The cluster recovers after the faults** (liveness). Once it reports that it is healthy, every valid signal and every read
+//! succeeds within its deadline.
 
 use crate::history::{Answer, History};
 
-/// What was asked after `calm` and got no answer.
+/// Reports the calls that started after `calm` and failed.
 pub fn check(history: &History, calm: u64) -> Vec<String> {
     let mut broken = Vec::new();
     let sent = history

@@ -1,9 +1,8 @@
-//! **Applied at most once.** No id is in its list twice, whatever was sent again by any client.
+//! **Applied at most once.** No ID occurs twice in a list, however often it was sent.
 
 use super::places;
 use crate::simulation::judge::Finals;
 
-/// The ids that are there more than once.
 pub fn check(finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, lists) in finals {

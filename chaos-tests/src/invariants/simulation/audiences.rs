@@ -52,14 +52,12 @@ pub struct Definition {
     pub per_day: Option<usize>,
 }
 
-/// A client's signal, as it was decided.
+/// A client's signal, as recorded in history.
 #[derive(Clone, Debug, Default)]
 pub struct Sent {
-    /// Its type.
     pub kind: String,
     /// When it occurred.
     pub at: Time,
-    /// Its amount.
     pub amount: i64,
     /// The plan that it sets.
     pub plan: Option<String>,
@@ -67,12 +65,10 @@ pub struct Sent {
     pub renews: Option<Time>,
 }
 
-/// A notice or a date signal, as it was decided.
+/// A notice or a date signal, as recorded in history.
 #[derive(Clone, Debug)]
 pub struct Raised {
-    /// Its ID.
     pub id: String,
-    /// Its type.
     pub kind: String,
     /// When it was decided.
     pub at: Time,
@@ -82,7 +78,7 @@ pub struct Raised {
     pub started: bool,
 }
 
-/// What a decision was about.
+/// The cause of a decision.
 #[derive(Clone, Debug)]
 pub enum Entry {
     /// A client's signal.
@@ -103,21 +99,19 @@ impl Entry {
     }
 }
 
-/// One customer at the end.
+/// A customer's final state and history.
 #[derive(Clone, Debug)]
 pub struct Person {
-    /// Their record.
     pub customer: Customer,
     /// The decisions of each record that leads to them, in the order of the log.
     pub timelines: Vec<Vec<Entry>>,
 }
 
-/// Everything that is checked.
+/// The checker's input.
 #[derive(Clone, Debug)]
 pub struct Observed {
     /// The audiences, each with its last condition.
     pub audiences: Vec<(Definition, Condition)>,
-    /// The customers.
     pub people: Vec<Person>,
     /// The sums of the shards' counts.
     pub counts: BTreeMap<Key, u64>,
@@ -125,7 +119,7 @@ pub struct Observed {
     pub end: RangeInclusive<Time>,
 }
 
-/// What a condition reads.
+/// The data on which conditions are evaluated.
 struct Facts<'a> {
     signals: Vec<&'a Sent>,
     plan: Option<String>,
@@ -267,7 +261,7 @@ fn alternation(timeline: &[Entry], definition: &Definition) -> Option<String> {
     })
 }
 
-/// A notice says what is the case, about a change that a signal or time made and that has lasted for `settle`.
+/// Checks that each notice was true, and announced a change that a signal or time caused and that lasted for `settle`.
 fn truth(timeline: &[Entry], definition: &Definition) -> Option<String> {
     notices(timeline, definition.name).find_map(|(index, notice, joined)| {
         let Raised { id, at, .. } = notice;
@@ -296,7 +290,7 @@ fn truth(timeline: &[Entry], definition: &Definition) -> Option<String> {
     })
 }
 
-/// Journeys have been told what the record says that they have.
+/// Checks that the record's `announced` flag agrees with the last notice.
 fn completeness(
     customer: &Customer,
     timeline: &[Entry],

@@ -1,15 +1,13 @@
-//! **What is shown of a customer is what was.** There is one order of all signals of a customer and of all that was shown of
-//! them that every answer agrees with, and in which whatever was answered before another call began comes before that call.
-//! "No execution is known" is such an answer too: it comes before the first decision that begins one, and says nothing of
-//! signals that were only remembered before that.
+//! **Reads of customers are linearizable.** A customer's signals and reads have a total order that agrees with every response and
+//! with real time. The response "no execution is known" must precede the first decision that starts one, but is not ordered
+//! against earlier signals that were only stored.
 //!
-//! History is the order of the decisions; the rest is as with lists: see [`super::linearizable`].
+//! History gives the order of the decisions. Otherwise, the check works like [`super::linearizable`].
 
 use super::linearizable::{Placed, in_wrong_order};
 use crate::simulation::shards::books::{Answer, Call, Finals, ObservedEvent, Request};
 use std::collections::BTreeMap;
 
-/// What fits into no order.
 pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     let mut customers: BTreeMap<_, Vec<&Call>> = BTreeMap::new();
@@ -22,7 +20,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
         let lines = customer.map_or(&[][..], |customer| &customer.lines[..]);
         let places: BTreeMap<&str, usize> =
             lines.iter().map(|l| l.decision.as_str()).zip(0..).collect();
-        // one signal is one thing that happens, however often it was sent
+        // All attempts to send one signal count as a single operation.
         let mut signals: BTreeMap<u64, (u64, u64)> = BTreeMap::new();
         let mut placed = Vec::new();
         let mut without = Vec::new();

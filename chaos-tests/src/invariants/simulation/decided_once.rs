@@ -1,10 +1,9 @@
-//! **A signal is decided once.** However often it is sent, to whichever node, across restarts and moves of replicas: one
-//! decision bears its id.
+//! **A signal is decided once.** At most one decision has its ID, however often and wherever it is sent, across restarts and
+//! replica moves.
 
 use crate::simulation::shards::books::Finals;
 use std::collections::BTreeMap;
 
-/// The signals that were decided more than once.
 pub fn check(finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, customers) in finals {

@@ -1,14 +1,14 @@
-//! **Effects owed are effects settled.** What a committed event owes is settled once, and as done only if the endpoint took
-//! it; nothing is sent that no committed event owes, nothing before it is committed, and every time the same bytes.
+//! **Every pending action is settled.** Each is settled once, and as done only if the endpoint accepted it. Nothing is sent
+//! before its event is committed, and all attempts have the same body.
 
 use crate::simulation::shards::books::{ActionId, Bounds, Customer, Finals, ObservedEvent, Sent};
 use sojourn_cluster::GroupId;
 use std::collections::BTreeMap;
 
-/// How long after the end of the faults an action may be owed, in microseconds, before it counts as forgotten.
+/// How long an action may stay pending after the faults before it counts as lost, in microseconds.
 const FORGOTTEN: u64 = 15_000_000;
 
-/// When an action was owed, and when and how it was settled, as far as replicas applied it.
+/// When an action's event was first applied, and when and how the action was settled.
 struct Fate {
     owed: u64,
     settled: Option<(u64, bool)>,
@@ -42,7 +42,6 @@ fn fates(customer: &Customer) -> (BTreeMap<ActionId, Fate>, Vec<String>) {
     (fates, wrong)
 }
 
-/// What was sent or settled and should not have been.
 pub fn check(sent: &[Sent], finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     let mut by_action: BTreeMap<(GroupId, u64, ActionId), Vec<&Sent>> = BTreeMap::new();
@@ -74,7 +73,7 @@ pub fn check(sent: &[Sent], finals: &Finals) -> Vec<String> {
                     Some((at, true)) if !sent.iter().any(|s| s.taken && s.at <= at) => {
                         broken.push(format!("{whose} {action:?} is settled as done and was not"));
                     }
-                    // the endpoint of these worlds refuses nothing forever
+                    // The simulated endpoint never fails permanently.
                     Some((_, false)) => {
                         broken.push(format!("{whose} {action:?} was given up"));
                     }
@@ -92,7 +91,7 @@ pub fn check(sent: &[Sent], finals: &Finals) -> Vec<String> {
     broken
 }
 
-/// What has been owed for so many microseconds.
+/// Reports the actions that have been pending for over `ago` microseconds.
 pub fn unsettled(finals: &Finals, bounds: &Bounds, ago: u64) -> Vec<String> {
     let mut left = Vec::new();
     for (group, customers) in finals {
@@ -110,7 +109,7 @@ pub fn unsettled(finals: &Finals, bounds: &Bounds, ago: u64) -> Vec<String> {
     left
 }
 
-/// What is owed though nothing has gone wrong for long.
+/// Reports the actions that are still pending long after the faults.
 pub fn forgotten(finals: &Finals, bounds: &Bounds) -> Vec<String> {
     if bounds.end.0 < bounds.calm + FORGOTTEN {
         return Vec::new();

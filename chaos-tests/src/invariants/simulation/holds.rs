@@ -1,19 +1,18 @@
-//! **Who is held does not move.** Between a hold and its end nothing moves a run but an operator's override, no timer fires, no
-//! signal is heeded and none that waits is taken; no run is held twice, or resumed when it is not held. Once a run is resumed,
-//! what waited is taken. In which order is not looked at.
+//! **A held execution does not move,** except by an operator's override. Its timers do not fire, and its signals are queued until
+//! it is resumed. Holds and resumes alternate. Queued signals must be processed after a resume, but their order is not checked.
 
 use crate::simulation::shards::books::{Bounds, Customer, Finals, ObservedEvent};
 use std::collections::BTreeMap;
 
-/// How long after the end of the faults a signal may wait, in microseconds, before it counts as forgotten.
+/// How long a signal may stay queued after the faults before it counts as lost, in microseconds.
 const FORGOTTEN: i64 = 12_000_000;
 
-/// A run, as far as holds are about it.
+/// The hold state of one execution.
 #[derive(Default)]
 struct Run {
     held: bool,
     waiting: u64,
-    /// When it was resumed last, by the owner's clock.
+    /// When it was last resumed, by the owner's clock.
     resumed: i64,
 }
 
@@ -66,7 +65,6 @@ fn runs(customer: &Customer) -> (BTreeMap<u32, Run>, Vec<String>) {
     (runs, wrong)
 }
 
-/// What happened to a run that was held, and should not have.
 pub fn check(finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, customers) in finals {
@@ -79,7 +77,7 @@ pub fn check(finals: &Finals) -> Vec<String> {
     broken
 }
 
-/// Signals that wait in runs that were resumed so many microseconds ago.
+/// Reports signals that are still queued over `ago` microseconds after a resume.
 pub fn left(finals: &Finals, bounds: &Bounds, ago: i64) -> Vec<String> {
     let mut left = Vec::new();
     for (group, customers) in finals {
@@ -98,7 +96,7 @@ pub fn left(finals: &Finals, bounds: &Bounds, ago: i64) -> Vec<String> {
     left
 }
 
-/// Signals that wait though nothing holds their run and nothing has gone wrong for long.
+/// Reports signals that are still queued long after the faults, although their execution is not held.
 pub fn forgotten(finals: &Finals, bounds: &Bounds) -> Vec<String> {
     let calm = i64::try_from(bounds.end.0.saturating_sub(bounds.calm)).unwrap_or(0);
     if calm < FORGOTTEN {

@@ -1,10 +1,9 @@
-//! **Reads are linearizable.** There is one order of all appends and reads of a list that every answer agrees with, and in
-//! which whatever was answered before another call began comes before that call.
+//! **Reads are linearizable.** A list's appends and reads have a total order that agrees with every response, and with real time:
+//! a call that returned before another started comes first.
 //!
-//! The list itself is the order of the appends, and a read must show a beginning of it: so it is enough to compare places.
-//! Every append has an interval from its call to its answer (without an answer: to the end of the world), every read too; a
-//! read of `n` ids comes between the append at place `n - 1` and that at place `n`. Such an order exists exactly when no two
-//! calls are in the wrong order (intervals: Herlihy and Wing, *Linearizability*, 1990).
+//! The final list orders the appends, and every read must return a prefix of it. A read of `n` IDs therefore lies between the
+//! appends at indexes `n - 1` and `n`. Each call lasts until its response, or forever if it has none. The order exists exactly
+//! when no pair of these intervals contradicts it (Herlihy and Wing, *Linearizability*, 1990).
 
 use super::places;
 use crate::simulation::judge::Finals;
@@ -13,17 +12,17 @@ use sojourn_cluster::GroupId;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-/// One call that has its place in the order.
+/// A call and its position in the total order.
 #[derive(Clone)]
 pub(super) struct Placed {
     pub begun: u64,
     pub ended: u64,
-    /// Twice the place of an append and one; a read of `n` ids is at `2 n`.
+    /// `2 * i + 1` for the append at index `i`, and `2 * n` for a read of `n` IDs.
     pub place: usize,
     pub what: String,
 }
 
-/// Those that began after something later in the order had ended: each behind that.
+/// Finds the calls that started after one of their successors had returned. Returns pairs of that successor and the call.
 pub(super) fn in_wrong_order(mut placed: Vec<Placed>) -> Vec<(Rc<Placed>, Rc<Placed>)> {
     placed.sort_by_key(|p| (p.place, p.begun));
     let mut wrong = Vec::new();
@@ -45,7 +44,6 @@ pub(super) fn in_wrong_order(mut placed: Vec<Placed>) -> Vec<(Rc<Placed>, Rc<Pla
     wrong
 }
 
-/// What fits into no order.
 pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     let mut lists: BTreeMap<(GroupId, u64), Vec<&Call>> = BTreeMap::new();

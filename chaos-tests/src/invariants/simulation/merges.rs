@@ -23,12 +23,10 @@ pub struct Acknowledged {
     pub opts_out: bool,
 }
 
-/// Everything that all shards have of one workspace.
+/// One workspace's data from all shards.
 #[derive(Default)]
 pub struct History {
-    /// The records.
     pub records: Vec<CustomerState>,
-    /// Their decisions.
     pub decisions: Vec<Decision>,
     /// The sum of the shards' counts.
     pub counters: Tally,

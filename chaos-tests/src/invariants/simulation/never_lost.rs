@@ -1,9 +1,8 @@
-//! **What was acknowledged is never lost.** An append that was answered is in the list forever.
+//! **Acknowledged writes are never lost.** Every acknowledged append is in the final list.
 
 use crate::simulation::judge::Finals;
 use crate::simulation::record::{Answer, Call, Request};
 
-/// The appends that are missing.
 pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for call in calls {

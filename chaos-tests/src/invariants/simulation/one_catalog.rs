@@ -1,12 +1,11 @@
-//! **Decisions follow the catalog.** The catalog that a customer's decisions are made with never becomes an older one, with any
-//! owner; a run begins on the version that is live there, and its times are those of that version as long as it lasts.
+//! **Decisions follow the catalog.** A customer's decisions never go back to an older catalog, even when the owner changes. An
+//! execution starts on the live version, and keeps that version's timers.
 
 use crate::simulation::shards::books::{Finals, ObservedEvent};
 use crate::simulation::shards::journey::due_after;
 use std::collections::BTreeMap;
 
-/// The decisions that were made with an older catalog than the one before, the runs that began on another version than the live
-/// one, and the timers that are not those of their run's version. A catalog is identified by its live version here.
+/// Returns the violations. A catalog is identified here by its live version.
 pub fn check(finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, customers) in finals {

@@ -1,10 +1,10 @@
-//! **A decision is applied to the very state that it was made on.** The decisions of a customer are a chain: each names the
-//! one before it, and the events of a run are numbered without a gap.
+//! **A decision is applied to exactly the state on which it was made.** Each of a customer's decisions names its predecessor, and
+//! an execution's events are numbered consecutively.
 
 use crate::simulation::shards::books::Finals;
 use std::collections::BTreeMap;
 
-/// The decisions that follow another one than they were made behind, and the events that do not follow.
+/// Reports decisions with the wrong predecessor, and events that are out of sequence.
 pub fn check(finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, customers) in finals {

@@ -1,4 +1,4 @@
-//! Histories made by hand, of one customer of one group.
+//! Fixtures for the checkers' tests, with one customer in one group.
 
 use crate::simulation::shards::books::{
     Answer, Call, Customer, Event, Finals, Line, ObservedEvent, Request,

@@ -1,5 +1,5 @@
-//! **Timers are neither lost nor early.** A timer fires once, not before it is due by the owner's clock or in true time;
-//! while its visit lasts it does fire, whichever node owns the shard by then; if an operator holds the run, when that has ended.
+//! **Timers are neither lost nor early.** A timer fires once, and not before it is due by the owner's clock or in true time.
+//! Unless its visit ends, it must fire even if the owner changes. A hold defers it until the resume.
 
 use crate::simulation::shards::books::{Bounds, Customer, Finals, ObservedEvent, TimerId};
 use crate::simulation::shards::replica::EPOCH;
@@ -46,7 +46,7 @@ pub fn check(finals: &Finals, bounds: &Bounds) -> Vec<String> {
     broken
 }
 
-/// The timers that should have fired so many microseconds ago, and did not.
+/// Reports the timers that are overdue by more than `ago` microseconds.
 pub fn overdue(finals: &Finals, bounds: &Bounds, ago: i64) -> Vec<String> {
     let mut left = Vec::new();
     for (group, customers) in finals {
@@ -64,7 +64,7 @@ pub fn overdue(finals: &Finals, bounds: &Bounds, ago: i64) -> Vec<String> {
     left
 }
 
-/// The timers that are lost: nothing has gone wrong for long, and they do not fire.
+/// Reports the timers that are still overdue long after the faults.
 pub fn lost(finals: &Finals, bounds: &Bounds) -> Vec<String> {
     let calm = i64::try_from(bounds.end.0.saturating_sub(bounds.calm)).unwrap_or(0);
     if calm < LOST {
@@ -73,8 +73,8 @@ pub fn lost(finals: &Finals, bounds: &Bounds) -> Vec<String> {
     overdue(finals, bounds, LOST)
 }
 
-/// The timers that are armed in the end: a new visit drops those of the one before, the end of a run all of them. Those of a
-/// run that is held wait; when it is resumed, what was due meanwhile is due.
+/// The timers that are still armed at the end, except in held executions. A new visit cancels the previous visit's timers, and
+/// the end of an execution cancels all. A timer that expires during a hold is due at the resume.
 fn standing(customer: &Customer) -> BTreeMap<TimerId, i64> {
     let mut standing: BTreeMap<TimerId, i64> = BTreeMap::new();
     let mut held = BTreeSet::new();
@@ -122,7 +122,7 @@ mod tests {
         (1, visit, "stage/open/transition/1".to_owned(), 1)
     }
 
-    /// One event, decided and applied so many microseconds after the beginning.
+    /// An event that is decided and applied `after` microseconds into the simulation.
     fn at(after: u64, number: u64, what: ObservedEvent) -> Line {
         let previous = (number > 1).then(|| (number - 1).to_string());
         let mut line = line(number, &number.to_string(), previous.as_deref());
@@ -197,7 +197,7 @@ mod tests {
             assert_eq!(lost(&there, &bounds(20_000_000)).len(), broken, "{what}");
             assert!(lost(&there, &bounds(1_000)).is_empty(), "{what}, too soon");
         }
-        // who was held has the time since then
+        // After a hold, lateness counts from the resume.
         let there = finals([
             armed(),
             at(50, 2, ObservedEvent::Held),

@@ -1,11 +1,10 @@
-//! **Receipts tell the truth.** What a receipt names is in history, there and by that decision; what is known not to be
-//! done is not done; and a signal has one first answer.
+//! **Receipts are accurate.** A receipt's decision is in history at the stated index, a refused signal is never applied, and at
+//! most one receipt per signal is not marked as a duplicate.
 
 use crate::simulation::shards::books::{Answer, Call, Finals, Request};
 use sojourn_cluster::GroupId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The answers about a signal that are not true.
 pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     let mut decided: BTreeMap<(GroupId, u64), (u64, &str)> = BTreeMap::new();
@@ -17,7 +16,7 @@ pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
         }
     }
     let mut firsts: BTreeSet<(GroupId, u64)> = BTreeSet::new();
-    // of these, some answer was that they are not done, and none that they may be
+    // Whether every attempt to send each input was refused.
     let mut refused: BTreeMap<(GroupId, u64), bool> = BTreeMap::new();
     for call in calls.iter().filter(|c| finals.contains_key(&c.group)) {
         let Request::Input { id } = call.request else {

@@ -1,10 +1,9 @@
-//! **Unknown is never called failed.** An append that was refused is not in the list, now or ever: a client that got this
-//! answer may send it again under another id.
+//! **An unknown outcome is never reported as a failure.** A refused append never appears in the list, so a client can safely
+//! resend it with another ID.
 
 use crate::simulation::judge::Finals;
 use crate::simulation::record::{Answer, Call, Request};
 
-/// The appends that were refused and are there.
 pub fn check(calls: &[Call], finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for call in calls {

@@ -197,7 +197,7 @@ fn identifier(kind: usize, customer: u64) -> Identifier {
 }
 
 impl Clients {
-    /// The clients of a seed. They draw their own numbers, so a simulation without them is unaffected.
+    /// The clients have their own random numbers, so a simulation without them is unaffected.
     pub fn new(seed: u64) -> Clients {
         Clients {
             dice: Dice::new(seed ^ super::OPERATORS.rotate_left(53)),
@@ -206,7 +206,7 @@ impl Clients {
         }
     }
 
-    /// Usually one of the newest customers.
+    /// Picks a customer, usually one of the newest.
     fn customer(&mut self, now: u64) -> u64 {
         let newest = now / NEW_CUSTOMER;
         match self.dice.once_in(8) {

@@ -1,4 +1,5 @@
-//! Backups of shards while things go wrong. Each builds on the one before, whichever replica gave that, and is restored at once.
+//! Takes incremental backups of shards during faults, and restores each immediately. Consecutive backups may come from different
+//! replicas.
 
 use crate::simulation::World;
 use bytes::Bytes;
@@ -12,11 +13,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The history that the backups so far have of each shard.
+/// Each shard's history in the backups so far.
 #[derive(Default)]
 pub struct Backups {
     history: BTreeMap<GroupId, Vec<Segment>>,
-    /// How many were restored.
+    /// The number of successful restores.
     pub restored: u64,
 }
 
@@ -28,7 +29,7 @@ struct Segment {
 }
 
 impl World {
-    /// Begins a backup of some shard at its owner.
+    /// Starts a backup of a random shard on its owner.
     pub(crate) fn back_up(&mut self) {
         let group = GroupId(1 + self.dice.below(self.plan.shards));
         let pause = Duration::from_millis(self.dice.below(1_000));
@@ -47,7 +48,7 @@ impl World {
     }
 }
 
-/// One that cannot be made is no fault; one that was made must be right.
+/// A backup may fail during faults, but one that completes must restore correctly.
 async fn back_up(shard: &Shard, backups: &Mutex<Backups>, pause: Duration) -> Result<(), String> {
     let mut segments = backups
         .lock()
@@ -66,7 +67,7 @@ async fn back_up(shard: &Shard, backups: &Mutex<Backups>, pause: Duration) -> Re
     };
     let (mut history, mut state) = (Vec::new(), Vec::new());
     let last = loop {
-        // checkpoints, purges and other owners come meanwhile
+        // Leave time for checkpoints, purges and changes of owner between pages.
         tokio::time::sleep(pause).await;
         let Ok(page) = pages.next_page() else {
             return Ok(());
@@ -105,7 +106,7 @@ fn restore(shard: u16, segments: &[Segment], state: &[Bytes], hash: &str) -> Res
     }
     let mark = import::take_pages(&machine, &state.concat())?.ok_or("it has no mark")?;
     let of_state = hash_text(machine.hash());
-    // its history alone leads to the same
+    // Rebuilding from history alone must give the same state.
     machine.cut(mark, true).before(&[])?;
     machine.rebuild()?;
     match hash_text(machine.hash()) {

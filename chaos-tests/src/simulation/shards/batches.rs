@@ -28,7 +28,7 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-/// The most batches that are unfinished at once.
+/// The maximum number of unfinished batches.
 const UNFINISHED: usize = 4;
 /// The pause between two rounds of a coordinator.
 const ROUND: Duration = Duration::from_millis(40);
@@ -36,7 +36,7 @@ const ROUND: Duration = Duration::from_millis(40);
 /// The state of the operator.
 pub struct Operator {
     dice: Dice,
-    /// The node that runs the latest coordinator, and which of its lives that is.
+    /// The node and incarnation that run the latest coordinator.
     coordinator: Option<(NodeId, Option<u64>)>,
     /// Counts the coordinators. An earlier one stops only after its current round.
     generation: Arc<AtomicU64>,
@@ -45,7 +45,7 @@ pub struct Operator {
 }
 
 impl Operator {
-    /// The operator of a seed. It draws its own numbers, so a simulation without it is unaffected.
+    /// The operator has its own random numbers, so a simulation without it is unaffected.
     pub fn new(seed: u64) -> Operator {
         Operator {
             dice: Dice::new(seed ^ super::OPERATORS.rotate_left(41)),

@@ -1,206 +1,177 @@
-//! What happened in a world of shards: what clients asked and were answered, what is in history at the end, what the endpoint
-//! was sent. Plain values, for the checkers. Times are microseconds of the world, except where they are the owners' clocks'.
+//! The checkers' input when simulating shards: the clients' calls, the final history and the endpoint's requests. Times are
+//! simulated microseconds, unless they come from an owner's clock.
 
 use parking_lot::Mutex;
 use sojourn_cluster::{GroupId, NodeId};
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// What a client asked of a customer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// It sent a signal, or a command.
-    Input {
-        /// Its id.
-        id: u64,
-    },
-    /// It wanted to know the customer as they are now.
+    /// Sends a signal or a command.
+    Input { id: u64 },
+    /// Reads the customer's current state.
     Look,
 }
 
-/// The answer that the client got.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Answer {
     /// The signal, or command, was decided.
     Receipt {
-        /// By this decision.
         decision: String,
-        /// At this log index.
+        /// The decision's log index.
         index: u64,
-        /// It was known already, and this is the first answer.
+        /// Whether the receipt is marked as a duplicate.
         again: bool,
     },
-    /// No customer is known that could have got the signal.
+    /// The input matched no customer.
     NoCustomer,
-    /// The customer's last decision; `None`: no customer is known.
+    /// The customer's last decision, or `None` if the customer is unknown.
     Seen(Option<String>),
-    /// It may or may not be done.
+    /// The request may have been applied.
     Unknown,
-    /// It is known not to be done.
+    /// The request was definitely not applied.
     Refused,
 }
 
-/// One call of a client.
 #[derive(Clone, Debug)]
 pub struct Call {
-    /// Which group.
     pub group: GroupId,
-    /// Which node was asked.
+    /// The node that was called.
     pub node: NodeId,
-    /// Which customer.
     pub customer: u64,
-    /// What was asked.
     pub request: Request,
-    /// It was a command.
+    /// Whether the input is an operator command.
     pub by_hand: bool,
-    /// When.
+    /// When the call started.
     pub begun: u64,
-    /// The answer, and when it came; `None`: the node ended first.
+    /// The response and its time, or `None` if the call never returned.
     pub answer: Option<(u64, Answer)>,
 }
 
-/// A timer: the run, the visit, its place, its round.
+/// A timer's run, visit, place in the journey and round.
 pub type TimerId = (u32, u32, String, u32);
-/// An action: the run, and the number of the event that owed it.
+/// An action's run, and the number of the event that created it.
 pub type ActionId = (u32, u64);
 
-/// What an event of an execution says, as far as promises are about it.
+/// An execution's event, reduced to the details that the checkers need.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ObservedEvent {
     /// A timer was armed, due at this time of the owner's clock.
     Armed(TimerId, i64),
-    /// It came due.
+    /// A timer fired.
     Fired(TimerId),
-    /// The run began.
+    /// The execution started on this version of the journey.
     Started {
-        /// On which version of the journey.
         version: u32,
     },
-    /// A new visit began: the timers of the one before are dropped.
+    /// A new visit started, which cancels the previous visit's timers.
     Moved {
-        /// Which run.
         run: u32,
-        /// The new visit.
         visit: u32,
-        /// By an operator's override.
+        /// Whether an operator's override caused it.
         by_hand: bool,
     },
-    /// An operator holds the run.
+    /// An operator put the execution on hold.
     Held,
-    /// And lets it go on.
+    /// An operator ended the hold.
     Resumed,
-    /// A signal waits for the hold to end.
+    /// A signal was queued until the end of the hold.
     Waits,
-    /// The first signal that waited was decided.
+    /// The first queued signal was processed.
     Taken,
-    /// A signal was heeded: a fact of it was seen, or it moved nothing.
+    /// A signal was processed: it recorded a fact, or matched no transition.
     Heard,
-    /// The run ended, and with it all its timers.
+    /// The execution ended, which cancels all its timers.
     Ended {
-        /// Which run.
         run: u32,
     },
-    /// An action is owed.
+    /// An action became pending.
     Owed(ActionId),
-    /// It is not owed any more; `done`: because it was done.
+    /// An action was settled. The flag says whether it succeeded.
     Settled(ActionId, bool),
-    /// Something else.
     Other,
 }
 
-/// One event.
 #[derive(Clone, Debug)]
 pub struct Event {
-    /// The run.
     pub run: u32,
     /// Its number in the run.
     pub number: u64,
-    /// What it says.
     pub what: ObservedEvent,
 }
 
-/// One decision, as it is in history.
+/// A decision in a customer's history.
 #[derive(Clone, Debug)]
 pub struct Line {
     /// The log index of its entry.
     pub index: u64,
-    /// Its id.
+    /// The decision's ID.
     pub decision: String,
-    /// The decision that it was made behind.
+    /// The ID of the decision on which it was based.
     pub previous: Option<String>,
-    /// The signal or command that it decided, if it was one.
+    /// The ID of the signal or command that caused it, if any.
     pub input: Option<u64>,
     /// The live version in the catalog that it was made with.
     pub catalog: u64,
-    /// The owner's clock.
+    /// Its time on the owner's clock.
     pub at: i64,
     /// When a replica first applied it.
     pub applied: u64,
-    /// Its events.
     pub events: Vec<Event>,
 }
 
-/// One customer in the end.
+/// A customer's final history.
 #[derive(Clone, Debug, Default)]
 pub struct Customer {
     /// Their decisions, in the order of the log.
     pub lines: Vec<Line>,
 }
 
-/// All customers of every group, in the end.
+/// The final histories, by group and customer.
 pub type Finals = BTreeMap<GroupId, BTreeMap<u64, Customer>>;
 
-/// Something was sent to the endpoint.
+/// A request to the endpoint.
 #[derive(Clone, Debug)]
 pub struct Sent {
-    /// From which group.
     pub group: GroupId,
-    /// For which customer.
     pub customer: u64,
-    /// Which action.
     pub action: ActionId,
-    /// When.
     pub at: u64,
-    /// The endpoint took it, whatever the sender has learnt of that.
+    /// Whether the endpoint accepted it, even if the response was lost.
     pub taken: bool,
-    /// A hash of what was sent.
+    /// A hash of the body.
     pub body: u64,
 }
 
-/// What the checkers are given beside calls, finals and what was sent.
+/// The times and clock tolerance that the checkers need.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// When the world ended, and what the true clock showed then.
+    /// The end of the simulation, in simulated time and on a correct wall clock.
     pub end: (u64, i64),
-    /// When the faults had ended.
+    /// When the faults ended.
     pub calm: u64,
-    /// The clocks of nodes go wrong by so many microseconds at most.
+    /// The maximum clock error, in microseconds.
     pub skew: i64,
 }
 
-/// What operators do.
+/// An operator command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
-    /// Nothing moves until it is resumed.
     Hold,
-    /// It goes on.
     Resume,
-    /// It ends.
     Stop,
-    /// It moves to this stage.
+    /// Moves the execution to this stage.
     Override(&'static str),
 }
 
-/// What a call was about: the id, group and customer of a signal or command.
+/// A signal or command that clients can resend.
 #[derive(Clone, Copy, Debug)]
 pub struct Known {
-    /// Its id.
     pub id: u64,
-    /// The group.
     pub group: GroupId,
-    /// The customer.
     pub customer: u64,
-    /// What is to be done, of a command.
+    /// `None` for a signal.
     pub operation: Option<Operation>,
 }
 
@@ -213,28 +184,28 @@ struct Inner {
     inputs: Vec<Known>,
 }
 
-/// The books of one world of shards.
+/// The observations of one simulation of shards.
 #[derive(Default)]
 pub struct Books {
     inner: Mutex<Inner>,
 }
 
 impl Books {
-    /// A client calls; answers the call's number.
+    /// Records the start of a call, and returns its number.
     pub fn begin(&self, call: Call) -> usize {
         let mut inner = self.inner.lock();
         inner.calls.push(call);
         inner.calls.len() - 1
     }
 
-    /// A call has its answer.
+    /// Records a call's response.
     pub fn end(&self, call: usize, now: u64, answer: Answer) {
         if let Some(call) = self.inner.lock().calls.get_mut(call) {
             call.answer = Some((now, answer));
         }
     }
 
-    /// Whether a call has its answer.
+    /// Whether a call has returned.
     pub fn is_over(&self, call: usize) -> bool {
         let inner = self.inner.lock();
         inner
@@ -243,7 +214,7 @@ impl Books {
             .is_none_or(|call| call.answer.is_some())
     }
 
-    /// A signal with an id of its own, or a command.
+    /// Registers a signal or command with a new ID.
     pub fn new_input(&self, group: GroupId, customer: u64, operation: Option<Operation>) -> Known {
         let mut inner = self.inner.lock();
         let known = Known {
@@ -256,7 +227,7 @@ impl Books {
         known
     }
 
-    /// How many signals and commands there were.
+    /// The number of signals and commands so far.
     pub fn inputs(&self) -> u64 {
         self.inner.lock().inputs.len() as u64
     }
@@ -267,7 +238,7 @@ impl Books {
         inner.inputs.get(usize::try_from(id).ok()?).copied()
     }
 
-    /// A replica has applied an entry.
+    /// Records when an entry is first applied by any replica.
     pub fn applied(&self, group: GroupId, index: u64, now: u64) {
         let mut inner = self.inner.lock();
         inner.applied.entry((group, index)).or_insert(now);
@@ -279,22 +250,21 @@ impl Books {
         inner.applied.get(&(group, index)).copied().unwrap_or(0)
     }
 
-    /// Something was sent.
+    /// Records a request to the endpoint.
     pub fn sent(&self, sent: Sent) {
         self.inner.lock().sent.push(sent);
     }
 
-    /// All calls.
     pub fn calls(&self) -> Vec<Call> {
         self.inner.lock().calls.clone()
     }
 
-    /// Everything that was sent.
+    /// All requests to the endpoint.
     pub fn all_sent(&self) -> Vec<Sent> {
         self.inner.lock().sent.clone()
     }
 
-    /// A hash of everything here, onto another.
+    /// A hash of the observations, seeded with `from`.
     pub fn digest(&self, from: u64) -> u64 {
         let inner = self.inner.lock();
         let mut hash = from;

@@ -29,7 +29,6 @@ impl Catalog {
         Ok(catalog)
     }
 
-    /// The current state.
     pub fn state(&self) -> Arc<CatalogState> {
         self.0.lock().0.clone()
     }

@@ -1,4 +1,4 @@
-//! What clients do in a world of shards: they send signals and commands, send the same ones again, and look.
+//! The clients of simulated shards, which send and resend signals and commands, and read customers.
 
 use super::books::{Answer, Books, Call, Known, Operation, Request};
 use super::journey::{JOURNEY, KINDS, SOURCE};
@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// A signal or command as it is asked of the shard.
+/// Builds the shard's input for a signal or command.
 fn input(known: Known) -> Option<Input> {
     let Some(operation) = known.operation else {
         let checked = signal_from(signal(known.group, known.customer, known.id)).ok()?;
@@ -41,7 +41,7 @@ fn input(known: Known) -> Option<Input> {
         execution: ExecutionKey {
             journey: JOURNEY.to_owned(),
             instance: None,
-            // the latest
+            // 0 selects the latest run.
             run: 0,
         },
         content: xxh3_64(format!("{what:?}").as_bytes()),
@@ -55,7 +55,7 @@ fn input(known: Known) -> Option<Input> {
     })
 }
 
-/// A signal as it is sent: the same for the same id, each time.
+/// Builds a signal whose content depends only on the arguments, so that a resend is identical.
 fn signal(group: GroupId, customer: u64, id: u64) -> v1::Signal {
     let kind = KINDS[(id.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 32) as usize % KINDS.len()];
     let key = key_of(group, customer).key;
@@ -73,7 +73,7 @@ fn signal(group: GroupId, customer: u64, id: u64) -> v1::Signal {
 }
 
 impl World {
-    /// What an operator does, if it is an operator's turn. Once the faults have ended they hold no run.
+    /// Occasionally picks an operator command. After the faults, operators only resume executions.
     fn operation(&mut self, calm: bool) -> Option<Operation> {
         let one_in = self.plan.commands;
         if one_in == 0 || !self.operators.once_in(one_in) {
@@ -92,7 +92,7 @@ impl World {
         })
     }
 
-    /// The next resume of those that all customers get once the faults have ended, also those that no client calls then.
+    /// Returns the next of the resume commands that every customer gets after the faults, including idle customers.
     fn resumed(&mut self, books: &Books, all: u64) -> Option<Known> {
         if self.resumes == 0 || !self.operators.once_in(2) {
             return None;
@@ -103,7 +103,7 @@ impl World {
         Some(books.new_input(group, customer, Some(Operation::Resume)))
     }
 
-    /// A call of a shard, if the node has a replica of it.
+    /// Starts a random call, if the chosen node has a replica of the shard.
     pub(in crate::simulation) fn call_shard(
         &mut self,
         group: GroupId,
@@ -112,8 +112,8 @@ impl World {
         let common = self.common.clone()?;
         let books = common.books;
         let (looks, repeats) = (self.dice.once_in(6), self.dice.once_in(4));
-        // half of the calls are of those who came last, and some of two who are always there; once the faults have ended, half
-        // of all are left in peace
+        // Half of the calls go to the newest customers, and a quarter to two permanently busy ones. After the faults, half of the
+        // customers are left idle.
         let calm = self.now >= self.plan.fault_phase * 1_000;
         let all = self.customers(self.now);
         let mut customer = match self.dice.below(4) {
@@ -193,7 +193,7 @@ async fn look(group: &Group, shard: &Shard, id: GroupId, customer: u64) -> Answe
     }
     match last_of(shard, id, customer) {
         Ok(last) => Answer::Seen(last),
-        // it comes and goes between memory and history: nothing was shown
+        // The read can race with an eviction, and then returns nothing.
         Err(_) => Answer::Refused,
     }
 }
@@ -221,10 +221,10 @@ async fn send(shard: &Shard, known: Known, input: Input) -> Answer {
             again: receipt.duplicate,
         },
         Ok(Ok(Reply::NotOwner | Reply::Overloaded { .. })) => Answer::Refused,
-        // the first thing decided of a customer here is that a run begins: who has none is unknown
+        // Here, a customer's first decision starts an execution, so one without an execution is unknown.
         Ok(Ok(Reply::NotFound(_))) if known.operation.is_some() => Answer::NoCustomer,
         Ok(Ok(Reply::Refused(_))) if known.operation.is_some() => Answer::Refused,
-        // an internal error may have left something behind it
+        // Even an internal error may have had an effect.
         Ok(Ok(
             Reply::Unknown(_)
             | Reply::Internal(_)

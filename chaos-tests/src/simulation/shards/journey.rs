@@ -1,5 +1,5 @@
-//! The one journey of these worlds: it has timers, a condition and actions, ends and begins again. It has some versions, each
-//! with other times, and the newest is live.
+//! The simulated journey, with timers, conditions, actions and re-entry. Its versions differ in their timers, and the newest is
+//! live.
 
 use super::merges;
 use anyhow::{Result, anyhow};
@@ -8,9 +8,7 @@ use sojourn_proto::{stored, v1};
 
 /// The workspace of the customers whose identifiers are not linked.
 pub const WORKSPACE: &str = "default";
-/// The journey.
 pub const JOURNEY: &str = "round";
-/// Where signals come from.
 pub const SOURCE: &str = "app";
 
 const TEXT: &str = r#"
@@ -49,7 +47,7 @@ stages:
     end: converted
 "#;
 
-/// The kinds of signals, the likelier ones more than once.
+/// The signal types. Repeats make a type more likely.
 pub const KINDS: [&str; 8] = [
     "app.begin",
     "app.begin",
@@ -61,13 +59,12 @@ pub const KINDS: [&str; 8] = [
     "app.amount.set",
 ];
 
-/// After how many seconds each version goes on by itself, from `open` and from `called`.
+/// Each version's timers in `open` and `called`, in seconds.
 const AFTER: [(i64, i64); 4] = [(1, 3), (2, 2), (1, 1), (3, 2)];
 
-/// How many versions there are: the same stages, with other times.
 pub const VERSIONS: usize = AFTER.len();
 
-/// After how many microseconds a version's timer at a place is due; `None`: another timer, or no such version.
+/// The duration of a version's timer, in microseconds. Returns `None` for other timers and unknown versions.
 pub fn due_after(version: u32, place: &str) -> Option<i64> {
     let (open, called) = AFTER.get((version as usize).checked_sub(1)?)?;
     match place {
@@ -115,9 +112,6 @@ pub fn publish(state: &mut CatalogState, newest: u32) {
 }
 
 /// Checks that the journey compiles.
-///
-/// # Errors
-/// It does not.
 pub fn check() -> Result<()> {
     let mut state = CatalogState {
         corrected: Some(Default::default()),

@@ -1,9 +1,9 @@
-//! Whether a world of shards kept its promises: each is a checker under [`crate::invariants::simulation`].
+//! Runs the checkers in [`crate::invariants::simulation`] that apply to shards.
 
 use super::books::{Books, Bounds, Finals, ObservedEvent};
 use crate::invariants::simulation as promises;
 
-/// What is not true. `complete`: everything that was left to do in the end was done.
+/// Returns the violations. `complete` says that the shards finished all their pending work.
 pub fn judge(books: &Books, finals: &Finals, bounds: &Bounds, complete: bool) -> Vec<String> {
     let (calls, sent) = (books.calls(), books.all_sent());
     let mut broken = Vec::new();
@@ -34,7 +34,7 @@ pub fn count(finals: &Finals) -> (u64, u64) {
     (fired, settled)
 }
 
-/// What is still to be done, some time after it should have been.
+/// Lists the timers, queued signals and actions that are overdue.
 pub fn left_to_do(finals: &Finals, bounds: &Bounds) -> Vec<String> {
     let mut left = promises::timers::overdue(finals, bounds, 1_500_000);
     left.extend(promises::holds::left(finals, bounds, 1_500_000));

@@ -61,7 +61,7 @@ pub struct Clients {
 }
 
 impl Clients {
-    /// The clients of a seed. They draw their own numbers, so a simulation without them is unaffected.
+    /// The clients have their own random numbers, so a simulation without them is unaffected.
     pub fn new(seed: u64) -> Clients {
         Clients {
             dice: Dice::new(seed ^ super::OPERATORS.rotate_left(29)),

@@ -1,4 +1,4 @@
-//! The endpoint of these worlds: it takes what it is sent, or does not, or takes it and the sender does not learn of it.
+//! A simulated endpoint, which accepts a request, rejects it, or accepts it and loses the response.
 
 use super::audiences::places::Places;
 use super::books::{Books, Sent};
@@ -22,23 +22,22 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The endpoint, as one replica reaches it.
+/// One replica's connection to the endpoint.
 pub struct Endpoint {
     /// The replica's group.
     pub group: GroupId,
-    /// The books.
     pub books: Arc<Books>,
-    /// Nothing goes wrong any more.
+    /// Set once the faults have ended.
     pub calm: Arc<AtomicBool>,
     /// The network for merges.
     pub exchange: Arc<Exchange>,
-    /// The places under entry caps.
+    /// The reservations under entry caps.
     pub places: Arc<Places>,
-    /// The turns in which the node's shards fire timers.
+    /// Limits how many of the node's shards fire timers at once.
     pub turns: Arc<Semaphore>,
     /// The node's clock.
     pub clock: Clock,
-    /// The world's time.
+    /// Reads the simulated time.
     pub now: Arc<dyn Fn() -> u64 + Send + Sync>,
 }
 

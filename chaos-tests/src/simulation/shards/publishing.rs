@@ -1,29 +1,28 @@
-//! Versions of the journey are published while the world goes on, and nodes learn of them one by one: who decides with an older
-//! catalog than the shard has seen must find out by itself. How the catalog's group brings them to the nodes is not here.
+//! Publishes versions of the journey, and delivers them to each node after a random delay. An owner must notice for itself that
+//! its catalog is older than one that its shard has used. The catalog's real replication is not simulated.
 
 use super::journey::{self, VERSIONS};
 use crate::simulation::{STEP, World};
 use sojourn_cluster::NodeId;
 use sojourn_cluster::sim::Dice;
 
-/// How long it takes until a node has learnt of a version, at most, in microseconds.
+/// The maximum delay before a node receives a version, in microseconds.
 const ARRIVES: u64 = 3_000_000;
-/// The same for most changes to batches, each of which takes several in a row.
+/// The usual maximum delay for changes to batches, which need several in a row.
 const ARRIVES_SOON: u64 = 60_000;
 
-/// What is published, and who will learn of it.
+/// The published versions and their pending deliveries.
 pub struct Publishing {
     dice: Dice,
     /// The newest version, counted from 0.
     newest: usize,
-    /// The position of the catalog that is on its way to all nodes.
+    /// The latest catalog position whose delivery has been scheduled.
     announced: u64,
-    /// When a node learns of a position.
+    /// The time, node and catalog position of each pending delivery.
     learns: Vec<(u64, NodeId, u64)>,
 }
 
 impl Publishing {
-    /// Nothing is published yet, of the world of a seed.
     pub fn new(seed: u64) -> Publishing {
         Publishing {
             dice: Dice::new(seed ^ super::OPERATORS.rotate_left(13)),
@@ -35,7 +34,7 @@ impl Publishing {
 }
 
 impl World {
-    /// One step of the fault phase: perhaps something is published.
+    /// Occasionally publishes the next version.
     pub(in crate::simulation) fn publish(&mut self) {
         let rate = self.plan.publishes;
         if rate == 0 || self.publishing.newest + 1 == VERSIONS {
@@ -57,8 +56,8 @@ impl World {
         }
     }
 
-    /// A node will learn what is newest now. One that has just started knows the first version only: that is harsher than it
-    /// is, for a node finds on its disk most of what it knew.
+    /// Schedules the latest catalog's delivery to a node. A restarted node has only the first version until then, which is
+    /// harsher than reality, where it recovers most of the catalog from disk.
     pub(in crate::simulation) fn announce(&mut self, node: NodeId) {
         self.announce_within(node, ARRIVES);
     }
@@ -71,7 +70,7 @@ impl World {
         }
     }
 
-    /// What has arrived at nodes that run is known there.
+    /// Schedules new catalog changes, and delivers those that are due to the running nodes.
     pub(in crate::simulation) fn learn(&mut self) {
         let Some(common) = &self.common else { return };
         let (now, catalog) = (self.now, common.catalog.clone());
@@ -86,9 +85,9 @@ impl World {
         for (at, id, position) in learns {
             let node = self.nodes.get(&id).filter(|node| node.runs());
             match (node, catalog.view(position)) {
-                // it is announced again when it starts
+                // A stopped node gets a new delivery when it starts.
                 (None, _) | (_, None) => {}
-                // one that is paused learns of it when it goes on
+                // A paused node receives the view when it resumes.
                 (Some(node), Some(view)) if at <= now && node.paused_until.is_none() => {
                     node.learn(&view);
                 }

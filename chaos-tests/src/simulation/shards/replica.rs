@@ -1,5 +1,4 @@
-//! What a node of these worlds has of shards: one history for all of them, a root of its actors, a clock that may be a little
-//! wrong, and replicas that run as the node itself runs them.
+//! Runs shards on a simulated node as a real node does, with a shared history store, actor supervisor and slightly skewed clock.
 
 use super::audiences::places::Places;
 use super::books::{Books, Customer, Event, Line, ObservedEvent};
@@ -38,29 +37,27 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
-/// What the owners' clocks show when a world begins, if they are right.
+/// The true wall-clock time at the start of a simulation, in microseconds.
 pub const EPOCH: i64 = 1_700_000_000_000_000;
-/// Customers without anything that moves leave memory after so long.
+/// Idle customers are evicted after this long.
 const WINDOW: Span = Span::from_seconds(3);
-/// A replica's state is compared with others' at every entry whose number this divides.
+/// Replicas compare their state hashes once in this many log entries.
 const HASH_EVERY: u64 = 8;
 
-/// What all nodes of a world share.
+/// The state that all simulated nodes share.
 #[derive(Clone)]
 pub struct Common {
-    /// The catalog.
     pub catalog: Arc<Catalog>,
     /// What clients, replicas and the endpoint saw.
     pub books: Arc<Books>,
-    /// Nothing goes wrong any more.
+    /// Set once the faults have ended.
     pub calm: Arc<AtomicBool>,
-    /// How many shards there are.
     pub shards: u64,
-    /// How long it is waited for an entry.
+    /// How long an owner waits for an entry to be committed.
     pub deadline: Duration,
     /// The network for merges.
     pub exchange: Arc<Exchange>,
-    /// The places under entry caps.
+    /// The reservations under entry caps.
     pub places: Arc<Places>,
 }
 
@@ -83,7 +80,7 @@ impl Common {
     }
 }
 
-/// What a node has of shards, in one of its lives.
+/// The resources that a node's shards share until it crashes.
 pub struct NodeShards {
     common: Common,
     store: Arc<Store>,
@@ -99,10 +96,7 @@ pub struct NodeShards {
 }
 
 impl NodeShards {
-    /// On the disk that the node has; within its runtime.
-    ///
-    /// # Errors
-    /// History or the root of the actors does not open.
+    /// Opens the node's existing history. This must run on the node's runtime.
     pub async fn begin(
         common: Common,
         memory: Arc<Memory>,
@@ -133,7 +127,7 @@ impl NodeShards {
         })
     }
 
-    /// The node has learnt of a catalog; an older one than it knows is nothing new.
+    /// Adopts a view of the catalog, if it is newer than the current one.
     pub fn learn(&self, view: &Arc<View>) {
         self.catalog.send_if_modified(|known| {
             let newer = known.position < view.position;
@@ -144,12 +138,12 @@ impl NodeShards {
         });
     }
 
-    /// Whether history has refused a write: the process would end.
+    /// Whether a history write has failed, which would stop a real process.
     pub fn has_failed(&self) -> bool {
         self.store.failed().borrow().is_some()
     }
 
-    /// The machine of a shard.
+    /// Creates a shard's state machine.
     pub fn machine(&self, group: GroupId, record: &Arc<Record>, node: NodeId) -> Arc<Watched> {
         let keep = Keep {
             ended: None,
@@ -173,7 +167,7 @@ impl NodeShards {
         })
     }
 
-    /// The replica of an open group, running.
+    /// Starts the shard of an open group.
     pub fn run(&self, machine: &Watched, group: Group) -> RunningShard {
         let outside = Endpoint {
             group: group.id(),
@@ -207,10 +201,7 @@ impl NodeShards {
         RunningShard { shard, stop }
     }
 
-    /// Forgets the history of a shard.
-    ///
-    /// # Errors
-    /// A text: the disk refused.
+    /// Deletes a shard's history.
     pub fn forget(&self, group: GroupId) -> Result<(), String> {
         let Some(shard) = group.shard() else {
             return Ok(());
@@ -221,16 +212,12 @@ impl NodeShards {
     }
 }
 
-/// A replica that runs.
 #[derive(Clone)]
 pub struct RunningShard {
-    /// It.
     pub shard: Arc<Shard>,
-    /// Ends it.
     pub stop: CancellationToken,
 }
 
-/// The key of a customer of a group.
 pub fn key_of(group: GroupId, customer: u64) -> CustomerKey {
     let key = Identifier {
         name: "id".to_owned(),
@@ -239,16 +226,13 @@ pub fn key_of(group: GroupId, customer: u64) -> CustomerKey {
     CustomerKey::new(WORKSPACE, key)
 }
 
-/// The number of the customer of a key.
+/// Extracts the customer's number from the value of their key.
 pub fn customer_of(value: &str) -> u64 {
     let number = value.rsplit_once('-').map(|(_, number)| number);
     number.and_then(|n| n.parse().ok()).unwrap_or(u64::MAX)
 }
 
-/// The customer's last decision, as this replica has applied it.
-///
-/// # Errors
-/// A text: they cannot be read.
+/// The ID of the customer's last decision on this replica.
 pub fn last_of(shard: &Shard, group: GroupId, customer: u64) -> Result<Option<String>, String> {
     let who = key_of(group, customer);
     let (bucket, _) = read::bucket(shard, who.hash).map_err(|e| e.to_string())?;
@@ -256,10 +240,7 @@ pub fn last_of(shard: &Shard, group: GroupId, customer: u64) -> Result<Option<St
     Ok(known.and_then(|c| c.last).map(|id| id.to_string()))
 }
 
-/// All customers of a shard, as its replica has them in history.
-///
-/// # Errors
-/// A text: something cannot be read.
+/// Reads the history of a shard's customers from this replica.
 pub fn customers_of(
     shard: &Shard,
     group: GroupId,

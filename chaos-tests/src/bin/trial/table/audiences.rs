@@ -118,7 +118,7 @@ async fn watch_timers(client: Client, latest: &mut Duration) -> Result<()> {
     }
 }
 
-/// Runs `work` beside 200 signals a second, and adds rows for its rate and for what it does to signals and timers.
+/// Runs `work` while sending 200 signals per second. Adds rows for its rate and its effect on signals and timers.
 async fn beside_signals(
     what: &str,
     changes: u64,

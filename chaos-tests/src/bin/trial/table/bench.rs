@@ -53,7 +53,6 @@ impl Subject {
         Ok(subjects)
     }
 
-    /// Publishes a journey.
     pub async fn publish(&self, journey: &str) -> Result<()> {
         let published = self.cluster.client()?.publish(journey, "trial").await?;
         ensure!(published.live, "a journey is not live: {published:?}");

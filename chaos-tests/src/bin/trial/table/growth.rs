@@ -32,7 +32,7 @@ pub(super) async fn run(args: &Args, page: &mut Page) -> Result<()> {
     Ok(())
 }
 
-/// Signals of one customer, all moves, and the CPU seconds per 10,000 that they cost.
+/// Sends one customer signals that each cause a transition. Returns the CPU seconds per 10,000.
 async fn of_one(server: &Server, numbers: std::ops::Range<u32>) -> Result<f64> {
     let client = server.client()?;
     let (before, count) = (cpu(server.process())?, numbers.len());
@@ -65,7 +65,7 @@ async fn history(args: &Args) -> Result<f64> {
     Ok(long / short)
 }
 
-/// The journey of the bench with so many stages, each with a transition to the next.
+/// The benchmark's journey with this many stages, connected in a ring.
 fn ring(stages: usize) -> String {
     let head = "journey: bench\nidentify_by: [bench_id]\nentry: [{ on: bench.start }]\nstages:\n";
     let stage = |n: usize| {

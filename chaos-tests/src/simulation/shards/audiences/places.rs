@@ -1,4 +1,4 @@
-//! Stands in for the catalog's places under entry caps.
+//! Stands in for the catalog's reservations under entry caps.
 
 use parking_lot::Mutex;
 use sojourn_cluster::runtime::Rng;

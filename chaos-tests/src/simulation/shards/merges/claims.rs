@@ -25,7 +25,6 @@ pub enum Victim {
 
 /// The exchange as the router on one node sees it.
 pub struct Crashing {
-    /// The exchange.
     pub exchange: Arc<Exchange>,
     /// The router's node.
     pub node: NodeId,

@@ -17,7 +17,7 @@ const CONTACT: &str = "crm.contact.updated";
 const HOUR: i64 = 3_600;
 const DAY: i64 = 24 * HOUR;
 
-/// A customer tries each funnel in turn. A step has the chance of taking it, and the most seconds since the previous one.
+/// A customer tries each funnel in turn. A step has a signal type, a probability and a maximum delay in seconds.
 const FUNNELS: [&[(&str, f64, i64)]; 5] = [
     &[(VIEW, 1.0, HOUR), (VIEW, 0.75, HOUR)],
     &[(CART, 0.6, HOUR), (ORDER, 0.5, 2 * HOUR)],

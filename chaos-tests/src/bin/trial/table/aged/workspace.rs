@@ -11,7 +11,7 @@ use std::time::Duration;
 
 /// While the workspace is filled, idle customers are evicted after this many seconds instead of a week.
 const IDLE_SECONDS: u64 = 10;
-/// How many customers a shard checks for eviction in a second, at least.
+/// The minimum rate at which a shard checks customers for eviction.
 const CHECKED_PER_SECOND: u64 = 1_000;
 /// The time allowed for the last checkpoint.
 const STOP: Duration = Duration::from_secs(300);
