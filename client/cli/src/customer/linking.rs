@@ -5,6 +5,7 @@ use crate::{ActorArgs, Output, json, show};
 use serde_json::{Value, json};
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Command, Error, Identifier};
+use v1::identifier_link::Cause;
 
 /// The author and reason of a manual change.
 #[derive(Debug, clap::Args)]
