@@ -330,6 +330,39 @@ test("a broadcast shows each recipient's result, and an audience finds those who
   expect(user.errors).toEqual([]);
 });
 
+test("a full last page of recipients has no next page, and a recipient's record shows the subject", async () => {
+  const workspace = `ten-${run}`;
+  await putTemplate(workspace, "news", "Spring is here");
+  await audiences.put({ workspace, text: "audience: pro\nwhen: customer.plan == 'pro'\n", actor: "Ada" });
+  await send(
+    api,
+    Array.from({ length: 10 }, (_, n) => person(`p${n}`, { plan: "pro", unsubscribed: n === 0 })),
+    workspace,
+  );
+  await expect
+    .poll(async () => (await audiences.get({ workspace, name: "pro" })).audience?.state)
+    .toBe(AudienceState.READY);
+  const content = { audience: "pro", template: "news" };
+  await audiences.sendBroadcast({ workspace, name: "spring", content, atMost: 10n, actor: "Ada" });
+  await expect
+    .poll(async () => (await audiences.getBroadcast({ workspace, name: "spring" })).state)
+    .toBe(BroadcastState.SENT);
+
+  const { user, page } = await blankCanvas(workspace);
+  await user.open(`/w/${workspace}/broadcasts/spring`);
+  await user.link(address("p0")).waitFor();
+  expect(await user.button("Next").count()).toBe(0);
+  await inspect(user, "ten-recipients");
+  await user.link(address("p0")).click();
+  await page.getByRole("row", { name: /Broadcast “Spring”.*Skipped.*unsubscribed/ }).waitFor();
+  await inspect(user, "left-out");
+  const { executions } = await api.executions.list({ workspace, journey: "broadcast.spring" });
+  await user.open(`/w/${workspace}/executions/${executions[0]?.id}`);
+  await user.sees("Email “Spring is here” sent");
+  await inspect(user, "recipient-record");
+  expect(user.errors).toEqual([]);
+});
+
 test("people are congratulated on their birthday, in their own time zone", { tags: ["slow"] }, async () => {
   const workspace = `birthday-${run}`;
   await putTemplate(workspace, "birthday", "Happy birthday");
