@@ -120,7 +120,7 @@ async fn prepare(
     let text = broadcast::journey_text(name, audience, template, topic, *local);
     let journeys = JourneysService::from(api.api.clone());
     let checked = journeys
-        .compile(space, text.clone())
+        .compile_text(space, text.clone())
         .await?
         .map_err(|problems| {
             let messages: Vec<_> = problems

@@ -107,7 +107,20 @@ impl JourneysService {
         }
     }
 
+    /// Compiles a journey, and checks that it provides the values that its templates read.
     pub(crate) async fn compile(
+        &self,
+        space: &str,
+        text: String,
+    ) -> Result<Result<Checked, Vec<Problem>>, Status> {
+        let mut compiled = self.compile_text(space, text.clone()).await?;
+        if let Ok(checked) = &mut compiled {
+            template_values::add(&self.api, space, &text, checked).await;
+        }
+        Ok(compiled)
+    }
+
+    pub(crate) async fn compile_text(
         &self,
         space: &str,
         text: String,
@@ -120,7 +133,6 @@ impl JourneysService {
             ..self.known(space)
         };
         let templates = self.api.actions.templates(space);
-        let (workspace, source) = (space, text.clone());
         let (api, space) = (self.api.clone(), space.to_owned());
         let compile = move || -> Result<Checked, Vec<Problem>> {
             let named = templates.all().filter(|t| text.contains(&t.journey));
@@ -131,13 +143,9 @@ impl JourneysService {
             sender_warnings::add(&api, &space, &text, &templates, &mut checked);
             Ok(checked)
         };
-        let mut compiled = tokio::task::spawn_blocking(compile)
+        tokio::task::spawn_blocking(compile)
             .await
-            .map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))?;
-        if let Ok(checked) = &mut compiled {
-            template_values::add(&self.api, workspace, &source, checked).await;
-        }
-        Ok(compiled)
+            .map_err(|e| with_reason(Code::Internal, "internal", e.to_string()))
     }
 
     async fn info(
