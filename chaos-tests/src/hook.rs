@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn the_mac_is_that_of_the_standard() {
+    fn hmac_matches_the_rfc_test_vectors() {
         // RFC 4231, test cases 2 and 6
         assert_eq!(
             hex(&hmac_sha256(b"Jefe", b"what do ya want for nothing?")),

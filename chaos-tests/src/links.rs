@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_cut_link_is_silent_and_goes_on_once_healed() -> Result<()> {
+    async fn a_cut_link_stalls_until_it_is_healed() -> Result<()> {
         let mut links = Links::new();
         let behind = links.proxy(1).await?.grpc;
         let _echo = echo(behind).await?;

@@ -277,7 +277,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_gap_is_that_of_the_shard_that_waited_longest() {
+    fn gaps_are_measured_per_shard() {
         let begun = Instant::now();
         let at = |ms: u64| begun + Duration::from_millis(ms);
         let ack = |(shard, ms): (u32, u64)| Ack {

@@ -58,7 +58,7 @@ pub enum Verdict {
 
 /// The statistics of a simulation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct WorldCounts {
+pub struct SimulationCounts {
     /// Appends, signals or commands that were acknowledged.
     pub acknowledged: u64,
     /// Reads that were answered.
@@ -90,10 +90,10 @@ pub struct WorldCounts {
 #[derive(Clone, Debug)]
 pub struct Ended {
     pub verdict: Verdict,
-    pub seen: WorldCounts,
+    pub seen: SimulationCounts,
 }
 
-pub(crate) struct World {
+pub(crate) struct Simulation {
     plan: Plan,
     dice: Dice,
     /// A separate source of randomness for operator commands.
@@ -141,24 +141,24 @@ enum Calling {
 pub fn run(plan: &Plan) -> Result<Ended> {
     // Seed the thread-local randomness that the code under test uses.
     seed_thread(plan.seed);
-    let mut world = World::begin(plan)?;
+    let mut simulation = Simulation::begin(plan)?;
     let fault_phase = plan.fault_phase * 1_000;
-    while world.now < fault_phase {
-        world.go_wrong()?;
-        world.step();
-        if !world.record.broken().is_empty() {
-            return Ok(world.end(Vec::new()));
+    while simulation.now < fault_phase {
+        simulation.go_wrong()?;
+        simulation.step();
+        if !simulation.record.broken().is_empty() {
+            return Ok(simulation.end(Vec::new()));
         }
     }
-    world.end_faults()?;
-    let mut waits = world.settle()?;
+    simulation.end_faults()?;
+    let mut waits = simulation.settle()?;
     if waits.is_empty() && plan.of == Of::Lists && plan.cuts > 0 {
-        waits = match world.partition_one_way()? {
+        waits = match simulation.partition_one_way()? {
             Some(complaint) => vec![complaint],
-            None => world.settle()?,
+            None => simulation.settle()?,
         };
     }
-    let mut ended = world.end(waits);
+    let mut ended = simulation.end(waits);
     if ended.verdict == Verdict::Clean && plan.of == Of::Lists && plan.slow_disks > 0 {
         ended.verdict = elections::check(plan)?;
         ended.seen.faults.insert("election rule checked", 1);
@@ -166,8 +166,8 @@ pub fn run(plan: &Plan) -> Result<Ended> {
     Ok(ended)
 }
 
-impl World {
-    fn begin(plan: &Plan) -> Result<World> {
+impl Simulation {
+    fn begin(plan: &Plan) -> Result<Simulation> {
         let mut dice = Dice::new(plan.seed);
         let net = Net::new(Dice::new(dice.roll()));
         let record = Arc::new(Record::default());
@@ -195,7 +195,7 @@ impl World {
                 }
             }
         }
-        let mut world = World {
+        let mut simulation = Simulation {
             plan: plan.clone(),
             dice,
             operators: Dice::new(plan.seed ^ shards::OPERATORS.rotate_left(7)),
@@ -219,9 +219,9 @@ impl World {
             common,
         };
         for id in 1..=plan.nodes {
-            world.start(id)?;
+            simulation.start(id)?;
         }
-        Ok(world)
+        Ok(simulation)
     }
 
     fn start(&mut self, id: NodeId) -> Result<()> {
@@ -349,7 +349,7 @@ impl World {
         let reads = self.dice.once_in(3);
         let node = self.nodes.get(&node)?;
         let replica = node.replica(group)?;
-        let kept = replica.list()?.clone();
+        let lists = replica.list()?.clone();
         let clock = node.clock();
         let record = self.record.clone();
         if reads {
@@ -357,7 +357,7 @@ impl World {
             node.spawn(async move {
                 let until = Instant::now() + PATIENCE;
                 let answer = match replica.group.read_index(until).await {
-                    Ok(_) => Answer::List(kept.read(list)),
+                    Ok(_) => Answer::List(lists.read(list)),
                     // A read changes nothing, so any error counts as a refusal.
                     Err(_) => Answer::Refused,
                 };
@@ -547,7 +547,7 @@ impl World {
             Some(common) => common.books.digest(digest),
             None => digest,
         };
-        let mut seen = WorldCounts {
+        let mut seen = SimulationCounts {
             faults: self.faults,
             delivered,
             lost,
@@ -555,7 +555,7 @@ impl World {
             digest,
             fired,
             settled,
-            ..WorldCounts::default()
+            ..SimulationCounts::default()
         };
         seen.faults
             .insert("backup restored", self.backups.lock().restored);

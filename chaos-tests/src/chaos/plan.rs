@@ -214,7 +214,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     #[test]
-    fn a_seed_gives_the_same_steps_and_each_kind_comes_in_its_turn() {
+    fn a_schedule_is_reproducible_and_covers_every_fault() {
         let steps = |seed| {
             Schedule::of(seed, &Kind::ALL)
                 .take(3 * Kind::ALL.len())

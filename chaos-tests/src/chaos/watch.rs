@@ -120,7 +120,7 @@ mod tests {
     use super::value;
 
     #[test]
-    fn a_figure_is_read() {
+    fn parses_a_node_metric() {
         let text = "# HELP x\nsojourn_node{what=\"may_own\"} 1\nsojourn_node{what=\"owner_conflicts\"} 3\n";
         assert_eq!(value(text, "owner_conflicts"), Some(3));
         assert_eq!(value(text, "owner"), None);

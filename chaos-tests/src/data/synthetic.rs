@@ -196,13 +196,13 @@ mod tests {
     use std::collections::HashMap;
 
     #[test]
-    fn a_seed_is_one_log() {
+    fn the_seed_determines_the_log() {
         assert_eq!(log(7, 50), log(7, 50));
         assert_ne!(log(7, 50), log(8, 50));
     }
 
     #[test]
-    fn every_way_is_taken_and_every_fate_met() -> Result<()> {
+    fn the_log_covers_every_transition_and_outcome() -> Result<()> {
         let log = log(1, 3_000);
         let expected = Expected::of(&log.rows)?;
         for from in Expected::stages() {

@@ -22,7 +22,7 @@ mod tests {
     use super::{identity, listeners};
 
     #[test]
-    fn the_lines_that_name_addresses_and_node_are_read() {
+    fn parses_the_startup_lines() {
         let line = "sojourn serves gRPC on 127.0.0.1:41 and HTTP on 127.0.0.1:42";
         let ports = listeners(line).map(|(g, h)| (g.port(), h.port()));
         assert_eq!(ports, Some((41, 42)));

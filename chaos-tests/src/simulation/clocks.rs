@@ -1,7 +1,7 @@
 //! The nodes' clocks: a minority of them jump in either direction, and each node's real [`Trust`] decides what to believe.
 
 use super::shards::replica::EPOCH;
-use super::{STEP, World};
+use super::{STEP, Simulation};
 use parking_lot::Mutex;
 use sojourn_cluster::sim::Dice;
 use sojourn_engine::clock::trust::{
@@ -100,7 +100,7 @@ impl NodeClock {
     }
 }
 
-impl World {
+impl Simulation {
     /// Makes one node's clock wrong for up to half a minute, provided that a majority stays correct.
     pub(super) fn jump_clock(&mut self) {
         let wrong = self

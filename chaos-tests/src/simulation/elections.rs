@@ -4,7 +4,7 @@
 use super::nemesis::SHORT_FREEZE;
 use super::net::Wires;
 use super::seed::Plan;
-use super::{Verdict, World};
+use super::{Simulation, Verdict};
 use anyhow::{Context, Result, ensure};
 use sojourn_cluster::{GroupId, NodeId, Role};
 
@@ -13,21 +13,23 @@ const SLOW_WRITE: u64 = 500_000;
 
 /// Runs the check with the nodes and clients of `plan`. Seven consecutive seeds cover every way of losing an owner.
 pub fn check(plan: &Plan) -> Result<Verdict> {
-    let mut world = World::begin(&Plan {
+    let mut simulation = Simulation::begin(&Plan {
         wires: Wires::GOOD,
         fault_phase: 0,
         ..plan.clone()
     })?;
-    let mut waits = world.settle()?;
-    let checked = world.keep_owners().and_then(|()| world.replace_owner());
+    let mut waits = simulation.settle()?;
+    let checked = simulation
+        .keep_owners()
+        .and_then(|()| simulation.replace_owner());
     waits.extend(checked.err().map(|error| format!("election rule: {error}")));
-    world.net.set_stuck(None);
-    world.end_faults()?;
-    waits.extend(world.settle()?);
-    Ok(world.end(waits).verdict)
+    simulation.net.set_stuck(None);
+    simulation.end_faults()?;
+    waits.extend(simulation.settle()?);
+    Ok(simulation.end(waits).verdict)
 }
 
-impl World {
+impl Simulation {
     fn run_for(&mut self, micros: u64) {
         let until = self.now + micros;
         while self.now < until {

@@ -1,7 +1,7 @@
 //! Membership changes that replace a voter with a spare node. Each step goes to the group's current owner. As in the real
 //! executor, a node deletes its replica only after its removal is committed.
 
-use super::World;
+use super::Simulation;
 use super::node::{Node, Part};
 use parking_lot::Mutex;
 use sojourn_cluster::{GroupId, NodeId};
@@ -40,7 +40,7 @@ struct Move {
     look_at: u64,
 }
 
-impl World {
+impl Simulation {
     /// Starts replacing a voter of a random group, if there is a spare node.
     pub(super) fn begin_move(&mut self) {
         let group = self.groups[self.dice.below(self.groups.len() as u64) as usize];

@@ -1,6 +1,6 @@
 //! Injects and repairs faults during a simulation's fault phase.
 
-use super::World;
+use super::Simulation;
 use super::seed::Rate;
 use super::{STEP, node::Node};
 use anyhow::Result;
@@ -22,7 +22,7 @@ pub(super) struct Nemesis {
     slow_until: Option<u64>,
 }
 
-impl World {
+impl Simulation {
     fn happens(&mut self, rate: Rate) -> bool {
         rate > 0 && self.dice.below(rate * 1_000) < STEP
     }

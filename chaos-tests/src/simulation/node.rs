@@ -37,12 +37,12 @@ pub enum Part {
 #[derive(Clone)]
 pub struct Replica {
     pub group: Group,
-    pub kept: Kept,
+    pub state: ReplicaState,
 }
 
 /// A replica's state machine.
 #[derive(Clone)]
-pub enum Kept {
+pub enum ReplicaState {
     List(Arc<List>),
     /// A shard's state machine, and the running shard.
     Shard(Arc<Watched>, RunningShard),
@@ -51,25 +51,25 @@ pub enum Kept {
 impl Replica {
     /// The lists, unless this is a shard.
     pub fn list(&self) -> Option<&Arc<List>> {
-        match &self.kept {
-            Kept::List(list) => Some(list),
-            Kept::Shard(..) => None,
+        match &self.state {
+            ReplicaState::List(list) => Some(list),
+            ReplicaState::Shard(..) => None,
         }
     }
 
     /// The running shard, unless this replicates lists.
     pub fn lead(&self) -> Option<&RunningShard> {
-        match &self.kept {
-            Kept::List(_) => None,
-            Kept::Shard(_, lead) => Some(lead),
+        match &self.state {
+            ReplicaState::List(_) => None,
+            ReplicaState::Shard(_, lead) => Some(lead),
         }
     }
 
     /// A hash of the replica's state.
     pub fn hash(&self) -> u128 {
-        match &self.kept {
-            Kept::List(list) => list.hash(),
-            Kept::Shard(shard, _) => shard.hash(),
+        match &self.state {
+            ReplicaState::List(list) => list.hash(),
+            ReplicaState::Shard(shard, _) => shard.hash(),
         }
     }
 }
@@ -257,7 +257,9 @@ impl Node {
             // A restart repeats the deletion, so it is unfinished again.
             forgotten.lock().remove(&id);
             run.runtime.spawn(async move {
-                if let Some(Kept::Shard(_, lead)) = replicas.lock().remove(&id).map(|r| r.kept) {
+                if let Some(ReplicaState::Shard(_, lead)) =
+                    replicas.lock().remove(&id).map(|r| r.state)
+                {
                     lead.stop.cancel();
                 }
                 if let Some(shards) = shards {
@@ -304,14 +306,14 @@ impl Node {
                 }
             };
             let mut role = group.role();
-            let kept = match shards.zip(shard) {
+            let state = match shards.zip(shard) {
                 Some((shards, shard)) => {
                     let lead = shards.run(&shard, group.clone());
-                    Kept::Shard(shard, lead)
+                    ReplicaState::Shard(shard, lead)
                 }
-                None => Kept::List(list),
+                None => ReplicaState::List(list),
             };
-            replicas.lock().insert(id, Replica { group, kept });
+            replicas.lock().insert(id, Replica { group, state });
             loop {
                 let now = role.borrow_and_update().clone();
                 if let Role::Owner { term, .. } = now {
@@ -333,7 +335,7 @@ impl Node {
             return;
         };
         let gone = run.replicas.lock().remove(&id);
-        if let Some(Kept::Shard(_, lead)) = gone.map(|r| r.kept) {
+        if let Some(ReplicaState::Shard(_, lead)) = gone.map(|r| r.state) {
             lead.stop.cancel();
         }
         self.begin_part(id, true);

@@ -1,6 +1,6 @@
 //! One-way partitions, as a firewall causes them: calls in one direction fail, while calls in the other are answered.
 
-use super::World;
+use super::Simulation;
 use anyhow::Result;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,7 +15,7 @@ const TAKEN_OVER_WITHIN: u64 = 12_000_000;
 /// How long they must then keep every group, in microseconds.
 const STABLE_FOR: u64 = 3_000_000;
 
-impl World {
+impl Simulation {
     /// Has impaired nodes hand over their groups, as a real node's leader balancer does.
     pub(super) fn hand_over_if_impaired(&self) {
         if !self.now.is_multiple_of(HAND_OVER_EVERY) {

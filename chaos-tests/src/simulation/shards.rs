@@ -18,7 +18,7 @@ pub mod replica;
 pub use publishing::Publishing;
 pub use replica::{Common, NodeShards, RunningShard, Watched};
 
-use super::World;
+use super::Simulation;
 use books::{Bounds, Finals};
 use sojourn_cluster::GroupId;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub const OPERATORS: u64 = 0x4a4d_0001;
 /// How many resume commands each customer gets after the faults, since not every call reaches the owner.
 pub const RESUMES: u64 = 3;
 
-impl World {
+impl Simulation {
     /// Reads every shard's customers from its owner.
     pub(super) fn all_customers(&self, common: &Common) -> Result<Finals, String> {
         let mut all = Finals::new();

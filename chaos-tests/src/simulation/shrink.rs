@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_it_takes_is_left() {
+    fn shrinking_keeps_only_the_necessary_faults() {
         let mut plan = Plan::of_shards(3);
         for name in NAMES.iter().filter(|n| **n != "wires") {
             set(&mut plan, (name, 4_000));
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_setting_is_read_or_refused_with_what_there_is() {
+    fn an_invalid_setting_lists_the_valid_names() {
         assert_eq!(setting("cuts=0"), Ok(("cuts", 0)));
         for wrong in ["cuts", "cuts=", "cuts=-1", "weather=1", "=1", ""] {
             let why = setting(wrong).expect_err(wrong);

@@ -7,7 +7,7 @@ use anyhow::Context;
 use clap::Parser;
 use sojourn_chaos_tests::simulation::seed::{Of, Plan};
 use sojourn_chaos_tests::simulation::shrink::{self, Setting};
-use sojourn_chaos_tests::simulation::{self, Ended, Verdict, WorldCounts};
+use sojourn_chaos_tests::simulation::{self, Ended, SimulationCounts, Verdict};
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
@@ -60,9 +60,9 @@ enum OfArg {
 }
 
 /// Prefixes log lines with the simulated time and the current node.
-struct WorldTime;
+struct SimulatedTime;
 
-impl FormatTime for WorldTime {
+impl FormatTime for SimulatedTime {
     fn format_time(&self, out: &mut Writer<'_>) -> std::fmt::Result {
         match simulation::node::running() {
             Some((node, now)) => write!(out, "{:>10.3} node {node}", now as f64 / 1e3),
@@ -75,7 +75,7 @@ fn start_logging(filter: &str) -> anyhow::Result<()> {
     let filter = EnvFilter::try_new(filter).context("--log takes a filter as RUST_LOG does")?;
     tracing_subscriber::fmt()
         .with_env_filter(filter)
-        .with_timer(WorldTime)
+        .with_timer(SimulatedTime)
         .with_ansi(false)
         .with_writer(std::io::stderr)
         .init();
@@ -217,7 +217,7 @@ fn where_to_look(_args: &Args) -> Option<OfArg> {
 
 fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
     let mut out = std::io::stdout();
-    let mut sum = WorldCounts::default();
+    let mut sum = SimulationCounts::default();
     let mut worst = Vec::new();
     let began = Instant::now();
     let (hunting, mut worlds) = (put_back(args), 0u32);
@@ -317,7 +317,7 @@ fn once(plan: &Plan) -> Result<Ended, String> {
     }
 }
 
-fn add(sum: &mut WorldCounts, seen: &WorldCounts) {
+fn add(sum: &mut SimulationCounts, seen: &SimulationCounts) {
     sum.acknowledged += seen.acknowledged;
     sum.reads += seen.reads;
     sum.unknown += seen.unknown;

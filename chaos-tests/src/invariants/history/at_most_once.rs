@@ -18,7 +18,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_signal_that_is_there_twice_and_a_gap_are_found() {
+    fn detects_repeated_signals_and_missing_events() {
         let history = history(Vec::new());
         assert_eq!(check(&history, &finals(&["a", "b"])), Vec::<String>::new());
         assert_eq!(check(&history, &finals(&["a", "b", "a"])).len(), 1);

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_done_and_what_is_not_owed_is_found() {
+    fn detects_missing_and_unexpected_webhooks() {
         type Change = fn(&mut Finals);
         let cases: [(&str, Change, usize); 8] = [
             ("done", |_| (), 0),

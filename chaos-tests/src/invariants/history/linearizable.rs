@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn an_order_that_time_forbids_is_found() {
+    fn detects_violations_of_real_time_order() {
         let two = || vec![sent("a", 0, Some(10)), sent("b", 20, Some(30))];
         for (what, looks, wanted) in [
             (

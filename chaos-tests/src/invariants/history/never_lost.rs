@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_lost_doubled_or_out_of_order_is_found() {
+    fn detects_lost_repeated_and_reordered_signals() {
         let two = || vec![sent("a", 0, Some(10)), sent("b", 20, Some(30))];
         let together = || vec![sent("a", 0, Some(30)), sent("b", 1, Some(30))];
         for (what, attempts, records, wanted) in [

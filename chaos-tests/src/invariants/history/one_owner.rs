@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_owners_and_decisions_ignored_in_calm_times_are_found() {
+    fn detects_two_owners_and_ignored_decisions_after_recovery() {
         let sample = |process, at, conflicts, ignored| Sample {
             place: 0,
             process,

@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_answer_and_another_record_are_found() {
+    fn detects_inconsistent_receipts() {
         let first = sent("a", 0, Some(10));
         let again = |change: fn(&mut Receipt)| {
             let mut again = sent("a", 20, Some(30));

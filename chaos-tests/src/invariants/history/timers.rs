@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_timer_that_is_early_lost_or_not_its_own_is_found() {
+    fn detects_early_lost_and_stale_timers() {
         type Change = fn(&mut Finals);
         let cases: [(&str, Change, usize); 5] = [
             ("in time", |_| (), 0),

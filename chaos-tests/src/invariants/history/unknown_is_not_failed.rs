@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_refused_and_what_was_never_sent_is_found() {
+    fn detects_applied_signals_that_were_refused_or_never_sent() {
         for (what, attempts, records, wanted) in [
             ("refused and not there", vec![refused("a")], vec![], 0),
             ("refused and there", vec![refused("a")], vec!["a"], 1),

@@ -47,7 +47,7 @@ mod tests {
     use crate::history::Look;
 
     #[test]
-    fn what_gets_no_answer_in_calm_times_is_found() {
+    fn detects_failed_calls_after_recovery() {
         let mut history = history(vec![sent("a", 0, None), sent("b", 20, Some(30))]);
         assert_eq!(check(&history, 10), Vec::<String>::new());
         assert_eq!(check(&history, 0).len(), 1);

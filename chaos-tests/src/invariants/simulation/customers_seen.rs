@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn who_was_only_remembered_has_no_execution() {
+    fn a_stored_signal_does_not_imply_an_execution() {
         let there = finals([
             of_signal(line(1, "a", None), 7),
             begins(of_signal(line(2, "b", Some("a")), 8)),
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_from_the_past_is_found() {
+    fn detects_stale_reads() {
         let there = finals([
             begins(of_signal(line(1, "a", None), 7)),
             of_signal(line(2, "b", Some("a")), 8),

@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_settled_as_it_was_is_found() {
+    fn detects_wrongly_sent_or_settled_actions() {
         let owed = || at(10, ObservedEvent::Owed(ACTION));
         let done = || at(30, ObservedEvent::Settled(ACTION, true));
         for (what, lines, sent, broken) in [
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_forgotten_is_found() {
+    fn detects_actions_that_stay_pending() {
         let bounds = |end| Bounds {
             end: (end, 0),
             calm: 100,

@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn what_moves_while_it_is_held_is_found() {
+    fn detects_progress_during_a_hold() {
         use ObservedEvent::{Heard, Held, Resumed, Taken, Waits};
         let fired = || ObservedEvent::Fired((1, 1, "stage/open/transition/2".to_owned(), 1));
         for (what, events, broken) in [
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_forever_is_found() {
+    fn detects_signals_that_stay_queued_after_a_resume() {
         use ObservedEvent::{Held, Resumed, Taken, Waits};
         let bounds = Bounds {
             end: (20_000_000, 20_000_000),

@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn an_order_that_time_forbids_is_found() {
+    fn detects_violations_of_real_time_order() {
         let finals = Finals::from([(GROUP, BTreeMap::from([(0, vec![1, 2, 3])]))]);
         for (what, calls, broken) in [
             (

@@ -60,7 +60,7 @@ mod tests {
     use crate::invariants::simulation::testing::{event, finals, line};
 
     #[test]
-    fn an_older_catalog_and_another_version_are_found() {
+    fn detects_a_stale_catalog_and_a_wrong_version() {
         let made = |index, catalog, version| {
             let mut line = line(index, &index.to_string(), None);
             line.catalog = catalog;

@@ -42,7 +42,7 @@ mod tests {
     use crate::simulation::shards::books::ObservedEvent;
 
     #[test]
-    fn a_decision_behind_another_one_is_found() {
+    fn detects_a_wrong_predecessor() {
         let first = line(1, "a", None);
         let second = line(2, "b", Some("a"));
         assert!(check(&finals([first.clone(), second.clone()])).is_empty());

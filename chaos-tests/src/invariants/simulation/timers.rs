@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_early_twice_or_from_nowhere_is_found() {
+    fn detects_early_repeated_and_unarmed_timers() {
         let armed = || at(0, 1, ObservedEvent::Armed(timer(1), EPOCH + 100));
         for (what, lines, broken) in [
             (
@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_lost_is_found() {
+    fn detects_lost_timers() {
         let armed = || at(0, 1, ObservedEvent::Armed(timer(1), EPOCH + 100));
         for (what, then, broken) in [
             ("not fired", ObservedEvent::Other, 1),

@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn a_receipt_that_lies_is_found() {
+    fn detects_inaccurate_receipts() {
         let there = finals([
             of_signal(line(1, "a", None), 7),
             of_signal(line(2, "b", Some("a")), 8),

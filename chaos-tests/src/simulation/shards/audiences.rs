@@ -10,7 +10,7 @@ use super::journey::SOURCE;
 use super::merges::exchange::Exchange;
 use super::replica::{Common, EPOCH};
 use crate::invariants::simulation::audiences::{Condition, Definition, ORDER};
-use crate::simulation::{STEP, World};
+use crate::simulation::{STEP, Simulation};
 use anyhow::{Result, ensure};
 use sojourn_cluster::sim::Dice;
 use sojourn_engine::catalog::{CatalogState, View};
@@ -256,7 +256,7 @@ impl Clients {
     }
 }
 
-impl World {
+impl Simulation {
     /// Until the faults end, sometimes sends a signal, merges two customers or saves an audience.
     pub(in crate::simulation) fn audiences_step(&mut self) {
         let (now, rate) = (self.now, self.plan.audiences * 1_000);

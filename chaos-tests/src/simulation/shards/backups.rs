@@ -1,7 +1,7 @@
 //! Takes incremental backups of shards during faults, and restores each immediately. Consecutive backups may come from different
 //! replicas.
 
-use crate::simulation::World;
+use crate::simulation::Simulation;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use sojourn_cluster::{GroupId, Machine};
@@ -28,7 +28,7 @@ struct Segment {
     pages: Vec<Bytes>,
 }
 
-impl World {
+impl Simulation {
     /// Starts a backup of a random shard on its owner.
     pub(crate) fn back_up(&mut self) {
         let group = GroupId(1 + self.dice.below(self.plan.shards));

@@ -6,7 +6,7 @@ use super::merges::WORKSPACE;
 use super::replica::{Common, EPOCH};
 use crate::invariants::simulation::batches::{self as invariants, Observed};
 use crate::invariants::simulation::merges::History;
-use crate::simulation::{PATIENCE, STEP, World};
+use crate::simulation::{PATIENCE, STEP, Simulation};
 use futures::future::BoxFuture;
 use sojourn_cluster::runtime::Rng;
 use sojourn_cluster::sim::Dice;
@@ -110,7 +110,7 @@ fn control(common: &Common, number: u64, control: Control) -> bool {
     })
 }
 
-impl World {
+impl Simulation {
     /// Keeps a coordinator running and, until the faults end, sometimes starts or changes a batch.
     pub(in crate::simulation) fn batches_step(&mut self) {
         let is_on = self.plan.batches > 0 && self.plan.merges > 0;

@@ -3,7 +3,7 @@
 use super::books::{Answer, Books, Call, Known, Operation, Request};
 use super::journey::{JOURNEY, KINDS, SOURCE};
 use super::replica::{key_of, last_of};
-use crate::simulation::{PATIENCE, World};
+use crate::simulation::{PATIENCE, Simulation};
 use sojourn_cluster::{Group, GroupId, NodeId};
 use sojourn_engine::convert::signal::signal_from;
 use sojourn_engine::owner::Shard;
@@ -72,7 +72,7 @@ fn signal(group: GroupId, customer: u64, id: u64) -> v1::Signal {
     }
 }
 
-impl World {
+impl Simulation {
     /// Occasionally picks an operator command. After the faults, operators only resume executions.
     fn operation(&mut self, calm: bool) -> Option<Operation> {
         let one_in = self.plan.commands;

@@ -10,7 +10,7 @@ pub mod exchange;
 use super::journey::{KINDS, SOURCE};
 use crate::invariants::simulation::merges::{self as invariants, Acknowledged, History};
 use crate::simulation::record::Record;
-use crate::simulation::{STEP, World};
+use crate::simulation::{STEP, Simulation};
 use claims::{Crashing, Victim};
 use exchange::Exchange;
 use sojourn_cluster::GroupId;
@@ -119,7 +119,7 @@ impl Clients {
     }
 }
 
-impl World {
+impl Simulation {
     /// Delivers the requests that are due and, until the faults end, sometimes makes a new one.
     pub(in crate::simulation) fn merges_step(&mut self) {
         let Some(exchange) = self.common.as_ref().map(|common| common.exchange.clone()) else {

@@ -2,7 +2,7 @@
 //! its catalog is older than one that its shard has used. The catalog's real replication is not simulated.
 
 use super::journey::{self, VERSIONS};
-use crate::simulation::{STEP, World};
+use crate::simulation::{STEP, Simulation};
 use sojourn_cluster::NodeId;
 use sojourn_cluster::sim::Dice;
 
@@ -33,7 +33,7 @@ impl Publishing {
     }
 }
 
-impl World {
+impl Simulation {
     /// Occasionally publishes the next version.
     pub(in crate::simulation) fn publish(&mut self) {
         let rate = self.plan.publishes;

@@ -108,9 +108,9 @@ impl NodeShards {
         let root = Supervisor::start()
             .await
             .context("the root of the actors does not start")?;
-        let world = now.clone();
+        let simulated_time = now.clone();
         let may_own = clocks.confirmed();
-        let clock = Clock::Given(Arc::new(move || clocks.time(world())));
+        let clock = Clock::Given(Arc::new(move || clocks.time(simulated_time())));
         let first = common.catalog.view(1).context("there is no catalog")?;
         Ok(NodeShards {
             catalog: watch::channel(first).0,

@@ -4,7 +4,7 @@ use super::{DEFINITIONS, WORKSPACE, text};
 use crate::invariants::simulation::audiences::{
     self as invariants, Condition, Definition, Entry, Observed, Person, Raised, Sent,
 };
-use crate::simulation::World;
+use crate::simulation::Simulation;
 use crate::simulation::shards::catalog::Catalog;
 use sojourn_engine::audience::{ShardSummary, summary};
 use sojourn_engine::owner::Shard;
@@ -93,7 +93,7 @@ fn wakes(decisions: &[Decision]) -> u64 {
     decisions.windows(2).filter(is_wake).count() as u64
 }
 
-impl World {
+impl Simulation {
     fn shards_with_audiences(&self) -> Vec<Arc<Shard>> {
         let groups = self.groups.iter().filter(|_| self.plan.audiences > 0);
         groups.filter_map(|g| self.owned_shard(*g)).collect()
