@@ -5,6 +5,7 @@
 //! simulated network. It replicates either simple lists ([`machine`]) or the engine's [`shards`]. APIs and forwarding are tested
 //! only with real processes.
 
+mod clients;
 pub mod clocks;
 pub mod elections;
 pub mod judge;
@@ -18,80 +19,32 @@ pub mod record;
 pub mod seed;
 pub mod shards;
 pub mod shrink;
+mod verdict;
+
+pub use verdict::{Ended, SimulationCounts, Verdict};
 
 use anyhow::Result;
-use machine::Append;
+use clients::Client;
 use net::{Net, Wires};
 use node::{Node, Part};
-use record::{Answer, Record, Request};
+use record::Record;
 use seed::{Of, Plan};
 use sojourn_cluster::runtime::seed_thread;
 use sojourn_cluster::sim::Dice;
-use sojourn_cluster::{EntryKind, GroupId, NodeId, ProposeError};
+use sojourn_cluster::{GroupId, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::Instant;
 
 /// The length of a step, in microseconds. A message arrives in the next step at the earliest.
 const STEP: u64 = 5_000;
-/// How long before the liveness deadline to start checking at every step, in microseconds.
-const LAST_LOOKS: u64 = 3_000_000;
 /// The timeout of a client's call.
 const PATIENCE: Duration = Duration::from_millis(1_500);
-/// Lists in each group.
-const LISTS: u64 = 3;
 /// The error with which openraft 0.9 stops a group if its leader is deposed while reading a snapshot. The data is intact, so a
 /// node reopens the replica, unless it is the catalog's.
 const RACE: &str = "when Read Snapshot(None): replication channel closed";
 /// The minimum time between two reopenings of a replica, in microseconds, as in `node/runtime/src/membership/replica_manager.rs`.
 const REOPEN_AFTER: u64 = 10_000_000;
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Verdict {
-    Clean,
-    /// An invariant was violated.
-    Safety(Vec<String>),
-    /// The cluster did not recover after the faults.
-    Liveness(Vec<String>),
-}
-
-/// The statistics of a simulation.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SimulationCounts {
-    /// Appends, signals or commands that were acknowledged.
-    pub acknowledged: u64,
-    /// Reads that were answered.
-    pub reads: u64,
-    /// Calls with an unknown outcome.
-    pub unknown: u64,
-    pub refused: u64,
-    /// Resent signals or commands that got their original receipt.
-    pub again: u64,
-    /// Operator commands that were applied.
-    pub commands: u64,
-    /// Timers that fired.
-    pub fired: u64,
-    /// Actions that were settled.
-    pub settled: u64,
-    /// Faults, by kind.
-    pub faults: BTreeMap<&'static str, u64>,
-    /// Network messages that were delivered.
-    pub delivered: u64,
-    /// Network messages that were dropped.
-    pub lost: u64,
-    /// The simulated duration, in milliseconds.
-    pub lasted: u64,
-    /// A hash of everything that clients and replicas saw.
-    pub digest: u64,
-}
-
-/// The result of a simulation.
-#[derive(Clone, Debug)]
-pub struct Ended {
-    pub verdict: Verdict,
-    pub seen: SimulationCounts,
-}
 
 pub(crate) struct Simulation {
     plan: Plan,
@@ -119,22 +72,6 @@ pub(crate) struct Simulation {
     resumes: u64,
     /// Present only when simulating shards.
     common: Option<shards::Common>,
-}
-
-/// A client that makes one call at a time.
-#[derive(Default)]
-struct Client {
-    /// The call in flight, its node and that node's incarnation.
-    calling: Option<(Calling, NodeId, Option<u64>)>,
-    /// The earliest time of its next call.
-    rests_until: u64,
-}
-
-/// The number of a call in flight.
-#[derive(Clone, Copy)]
-enum Calling {
-    List(usize),
-    Shard(usize),
 }
 
 /// Runs a simulation. An error means that a node or its runtime could not start, so there is no verdict.
@@ -304,87 +241,6 @@ impl Simulation {
             .map(|(_, node)| node)
     }
 
-    /// Starts a call for each idle client.
-    fn call(&mut self) {
-        for at in 0..self.clients.len() {
-            if let Some((call, node, life)) = self.clients[at].calling {
-                let now = self.nodes.get(&node).and_then(Node::life);
-                if now.is_some() && now == life && !self.is_over(call) {
-                    continue;
-                }
-                self.clients[at].calling = None;
-                self.clients[at].rests_until = self.now + self.dice.below(60_000);
-            }
-            if self.clients[at].rests_until > self.now {
-                continue;
-            }
-            let group = self.groups[self.dice.below(self.groups.len() as u64) as usize];
-            // Usually call the owner, but sometimes a random node, which may be a stale owner.
-            let node = match self.owner(group) {
-                Some(owner) if !self.dice.once_in(4) => owner,
-                _ => 1 + self.dice.below(self.plan.nodes),
-            };
-            let life = self.nodes.get(&node).and_then(Node::life);
-            let call = if self.common.is_some() && group != GroupId::CATALOG {
-                self.call_shard(group, node).map(Calling::Shard)
-            } else {
-                self.call_node(group, node).map(Calling::List)
-            };
-            self.clients[at].calling = call.map(|call| (call, node, life));
-            if self.clients[at].calling.is_none() {
-                self.clients[at].rests_until = self.now + self.dice.below(60_000);
-            }
-        }
-    }
-
-    fn is_over(&self, call: Calling) -> bool {
-        match (call, &self.common) {
-            (Calling::Shard(call), Some(common)) => common.books.is_over(call),
-            (Calling::List(call) | Calling::Shard(call), _) => self.record.is_over(call),
-        }
-    }
-
-    fn call_node(&mut self, group: GroupId, node: NodeId) -> Option<usize> {
-        let list = self.dice.below(LISTS);
-        let reads = self.dice.once_in(3);
-        let node = self.nodes.get(&node)?;
-        let replica = node.replica(group)?;
-        let lists = replica.list()?.clone();
-        let clock = node.clock();
-        let record = self.record.clone();
-        if reads {
-            let call = record.begin(group, node.id, Request::Read { list }, self.now);
-            node.spawn(async move {
-                let until = Instant::now() + PATIENCE;
-                let answer = match replica.group.read_index(until).await {
-                    Ok(_) => Answer::List(lists.read(list)),
-                    // A read changes nothing, so any error counts as a refusal.
-                    Err(_) => Answer::Refused,
-                };
-                record.end(call, clock(), answer);
-            });
-            return Some(call);
-        }
-        let id = self.next_id;
-        self.next_id += 1;
-        let append = Append { list, id };
-        let call = record.begin(group, node.id, Request::Append { list, id }, self.now);
-        node.spawn(async move {
-            let until = Instant::now() + PATIENCE;
-            let proposed = replica
-                .group
-                .propose(EntryKind::Decisions, append.body(), until)
-                .await;
-            let answer = match proposed {
-                Ok(proposed) => Answer::Appended(proposed.at),
-                Err(ProposeError::Unknown { .. }) => Answer::Unknown,
-                Err(_) => Answer::Refused,
-            };
-            record.end(call, clock(), answer);
-        });
-        Some(call)
-    }
-
     /// Repairs the network and the disks, and starts every node.
     fn end_faults(&mut self) -> Result<()> {
         self.net.set_wires(Wires::GOOD);
@@ -426,167 +282,5 @@ impl Simulation {
             self.start(id)?;
         }
         Ok(())
-    }
-
-    /// Whether to check liveness at this step. With shards, that reads all history, so usually only one step in twenty is
-    /// checked. The check needs a moment when no entry is in flight, which busy clients make rare, so near the deadline every
-    /// step is checked.
-    fn looks(&self, quiet: u64, until: u64) -> bool {
-        let is_sampled = (self.now / STEP).is_multiple_of(20) || self.now + LAST_LOOKS >= until;
-        self.common.is_none() || (self.now >= quiet && is_sampled)
-    }
-
-    /// Lists the liveness conditions that do not hold yet.
-    fn waits_for(&self) -> Vec<String> {
-        let mut waits = Vec::new();
-        for group in &self.groups {
-            let Some(owner) = self.owner(*group) else {
-                waits.push(format!("no node owns {group}"));
-                continue;
-            };
-            let Some(replica) = self.nodes.get(&owner).and_then(|n| n.replica(*group)) else {
-                continue;
-            };
-            let members = replica.group.members();
-            if members.changing {
-                waits.push(format!("the voters of {group} are between two sets"));
-            }
-            let applied = *replica.group.applied().borrow();
-            let all = replica.hash();
-            for member in members.voters.iter().chain(&members.learners) {
-                let theirs = self.nodes.get(member).and_then(|n| n.replica(*group));
-                let there = theirs.as_ref().and_then(|r| *r.group.applied().borrow());
-                if there != applied {
-                    waits.push(format!(
-                        "node {member} has {group} up to {there:?}, its owner {owner} up to {applied:?}"
-                    ));
-                } else if theirs.is_some_and(|r| r.hash() != all) {
-                    self.record.fail(format!(
-                        "same prefix, same state: node {member} and node {owner} differ in {group} at {applied:?}"
-                    ));
-                }
-            }
-        }
-        // Each group must have served a write and a read since the faults ended.
-        let since = self.plan.fault_phase * 1_000;
-        let mut answered: BTreeSet<(GroupId, bool)> = BTreeSet::new();
-        for call in self.record.calls() {
-            match call.answer {
-                Some((_, Answer::Appended(_))) if call.begun >= since => {
-                    answered.insert((call.group, true));
-                }
-                Some((_, Answer::List(_))) if call.begun >= since => {
-                    answered.insert((call.group, false));
-                }
-                _ => {}
-            }
-        }
-        if let Some(common) = &self.common {
-            for call in common.books.calls() {
-                use shards::books::Answer;
-                match call.answer {
-                    Some((_, Answer::Receipt { .. })) if call.begun >= since => {
-                        answered.insert((call.group, true));
-                    }
-                    Some((_, Answer::Seen(_))) if call.begun >= since => {
-                        answered.insert((call.group, false));
-                    }
-                    _ => {}
-                }
-            }
-        }
-        if waits.is_empty() {
-            waits = self.left_to_do();
-        }
-        for group in &self.groups {
-            for (append, what) in [(true, "append"), (false, "read")] {
-                if !answered.contains(&(*group, append)) {
-                    waits.push(format!("no {what} of {group} was answered since"));
-                }
-            }
-        }
-        waits
-    }
-
-    fn end(mut self, waits: Vec<String>) -> Ended {
-        let calls = self.record.calls();
-        let finals: BTreeMap<GroupId, BTreeMap<u64, Vec<u64>>> = self
-            .groups
-            .iter()
-            .filter_map(|group| {
-                let owner = self.nodes.get(&self.owner(*group)?)?;
-                Some((*group, owner.replica(*group)?.list()?.all()))
-            })
-            .collect();
-        let mut broken = self.record.broken();
-        if waits.is_empty() && broken.is_empty() {
-            broken.extend(judge::judge(&calls, &finals));
-            broken.extend(self.judge_merges());
-            broken.extend(self.judge_audiences());
-        }
-        let (mut fired, mut settled) = (0, 0);
-        if let Some(common) = &self.common
-            && broken.is_empty()
-        {
-            match self.all_customers(common) {
-                Ok(finals) => {
-                    (fired, settled) = shards::judge::count(&finals);
-                    broken.extend(shards::judge::judge(
-                        &common.books,
-                        &finals,
-                        &self.bounds(),
-                        waits.is_empty(),
-                    ));
-                }
-                Err(why) => broken.push(format!("history can be read: {why}")),
-            }
-        }
-        let (delivered, lost) = self.net.counts();
-        let digest = self.record.digest();
-        let digest = match &self.common {
-            Some(common) => common.books.digest(digest),
-            None => digest,
-        };
-        let mut seen = SimulationCounts {
-            faults: self.faults,
-            delivered,
-            lost,
-            lasted: self.now / 1_000,
-            digest,
-            fired,
-            settled,
-            ..SimulationCounts::default()
-        };
-        seen.faults
-            .insert("backup restored", self.backups.lock().restored);
-        for call in &calls {
-            match &call.answer {
-                Some((_, Answer::Appended(_))) => seen.acknowledged += 1,
-                Some((_, Answer::List(_))) => seen.reads += 1,
-                Some((_, Answer::Refused)) => seen.refused += 1,
-                Some((_, Answer::Unknown)) | None => seen.unknown += 1,
-            }
-        }
-        for call in self.common.iter().flat_map(|c| c.books.calls()) {
-            use shards::books::Answer;
-            match &call.answer {
-                Some((_, Answer::Receipt { again, .. })) => {
-                    seen.acknowledged += 1;
-                    seen.again += u64::from(*again);
-                    seen.commands += u64::from(call.by_hand && !*again);
-                }
-                Some((_, Answer::Seen(_) | Answer::NoCustomer)) => seen.reads += 1,
-                Some((_, Answer::Refused)) => seen.refused += 1,
-                Some((_, Answer::Unknown)) | None => seen.unknown += 1,
-            }
-        }
-        let verdict = if !broken.is_empty() {
-            Verdict::Safety(broken)
-        } else if !waits.is_empty() {
-            Verdict::Liveness(waits)
-        } else {
-            Verdict::Clean
-        };
-        Ended { verdict, seen }
     }
 }
