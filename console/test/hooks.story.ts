@@ -74,7 +74,7 @@ test("a sign-up form's HTML takes a visitor to the thank-you page", async () => 
   await user.page.getByLabel("Fields besides email").fill("first_name");
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button(/^Create$/));
-  await user.sees(/no journey starts with web.signup/);
+  await user.sees(/no journey starts with newsletter.requested/);
 
   const page = await browser.newPage();
   onTestFinished(() => page.close());

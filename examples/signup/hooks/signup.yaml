@@ -1,5 +1,5 @@
 hook: signup
-type: web.signup
+type: newsletter.requested
 form:
   fields: [page]
   redirect: https://example.org/check-your-inbox

@@ -2,7 +2,7 @@
 journey: signup
 title: Newsletter sign-up
 entry:
-  - on: web.signup
+  - on: newsletter.requested
 stages:
   - stage: asked
     enter:
@@ -13,7 +13,7 @@ stages:
         on: email.preferences.changed
         where: '"newsletter" in signal.data.subscribed'
       # Submitting the form again sends another link.
-      - { to: asked, on: web.signup }
+      - { to: asked, on: newsletter.requested }
       - { to: unconfirmed, after: 30d }
   - stage: subscribed
     enter:

@@ -78,6 +78,8 @@ person:
   duplicates: >-
     body.status in ["completed", "COMPLETED"]
       ? body.admin_graphql_api_customer_deleted_id.replace("gid://shopify/Customer/", "") : null
-  copied: has(body.customer.id)
+  # An order embeds the customer's own record, as of its last update.
+  copied: has(body.customer.id) && !has(body.customer.updated_at)
+  as_of: body.customer.updated_at
 # An order with hundreds of lines is too large for a signal.
 trim_to: [id, product_id, variant_id, line_item_id, sku, title, name, value, quantity, price, amount, code, status, tracking_number, tracking_url]

@@ -59,5 +59,5 @@ person:
   as_of:
     - 'body.data.object.object == "customer" ? body.created : null'
     - body.data.object.status_transitions.finalized_at
-    - body.data.object.created
+    - 'body.data.object.object == "invoice" ? body.data.object.created : null'
     - 0

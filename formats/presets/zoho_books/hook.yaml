@@ -29,3 +29,4 @@ time: [item.last_modified_time, item.updated_time]
 person:
   identifier: zoho_books_id
   copied: '!has(body.contact)'
+  as_of: [body.contact.last_modified_time, 'has(body.contact) ? null : has(item.created_time) ? item.created_time : 0']

@@ -126,7 +126,7 @@ async fn only_the_button_behind_the_emailed_link_subscribes() -> Result<()> {
 async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
     let (shop, url) = &open().await?;
     let form = "signup --form --redirect https://example.org/ --field page";
-    let limited = format!("{form} --type web.signup --per-address 2 --per-source 3");
+    let limited = format!("{form} --type newsletter.requested --per-address 2 --per-source 3");
     ensure!(put_hook(&shop.server.commands(), &limited).await? == *url);
     for (body, status) in [
         ("page=home", 400),
@@ -148,7 +148,7 @@ async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
     }
     let signals = received(&shop.client, "signup").await?;
     let expected =
-        ["ann+1", "ann", "bo"].map(|name| format!("web.signup email={name}@example.org"));
+        ["ann+1", "ann", "bo"].map(|name| format!("newsletter.requested email={name}@example.org"));
     ensure!(described(&signals) == expected, "{signals:?}");
     ensure!(
         signals
@@ -168,7 +168,7 @@ async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
     let as_webhook = run(
         shop,
         1,
-        "hook put signup --type web.signup --customer email=/email",
+        "hook put signup --type newsletter.requested --customer email=/email",
     )
     .await?;
     says(&as_webhook, "is a public form")?;

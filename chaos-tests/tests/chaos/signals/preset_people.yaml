@@ -60,7 +60,7 @@
 - preset: zoho_books
   one: [zoho_books_id=%, email=old%@example.org]
   events:
-    - { invoice: { status: sent, customer_id: "%", email: old%@example.org, last_modified_time: "2026-03-02T10:00:01Z" } }
+    - { invoice: { status: sent, customer_id: "%", email: old%@example.org, created_time: "2026-03-02T10:00:01Z", last_modified_time: "2026-03-02T10:00:03Z" } }
     - { contact: { status: active, contact_id: "%", email: new%@example.org, last_modified_time: "2026-03-02T10:00:02Z" } }
 - preset: zoho_desk
   one: [zoho_desk_id=%, email=old%@example.org]

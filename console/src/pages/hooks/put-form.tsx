@@ -34,7 +34,7 @@ interface Props {
 export function PutForm({ workspace, hook, taken = [], close }: Props) {
   const who = useWho({ why: false });
   const [name, setName] = useState(hook?.name ?? "");
-  const [type, setType] = useState(hook?.type ?? "web.signup");
+  const [type, setType] = useState(hook?.type ?? "newsletter.requested");
   const [fields, setFields] = useState(hook?.form?.fields.join(", ") ?? "");
   const [redirect, setRedirect] = useState(hook?.form?.redirect ?? "");
   const [perAddress, setPerAddress] = useState(String(hook?.form?.perAddress || ""));

@@ -135,6 +135,9 @@ async fn submit(
         allowances.refund(&limits);
         return Err(Refusal::unavailable(why));
     }
+    if delivered.counts().contains_key(&Outcome::Duplicate) {
+        allowances.refund(&limits);
+    }
     intake.record(&delivered, StatusCode::SEE_OTHER);
     Ok(url::normalize(&form.redirect))
 }

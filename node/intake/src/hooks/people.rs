@@ -31,14 +31,29 @@ fn lead_mark(id: &Identifier) -> Option<Identifier> {
     Identifier::new(&format!("lead_{}", id.name), &id.value).ok()
 }
 
-/// Whether all of a customer's IDs in the application are those of leads; `None` if they have none.
-fn is_lead(customer: &Customer, person: &Person) -> Option<bool> {
+/// The kinds of record that a customer has in the application.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Role {
+    Lead,
+    Contact,
+    /// Both. Another lead with the same address is then more likely a colleague or relative.
+    Converted,
+}
+
+fn role(customer: &Customer, person: &Person) -> Option<Role> {
     let is_marked = |id: &Identifier| {
         (person.is_lead && *id == person.id)
             || lead_mark(id).is_some_and(|mark| customer.identifiers.contains(&mark))
     };
     let ids = customer.owned().filter(|id| id.name == person.id.name);
-    ids.map(is_marked).reduce(|all, one| all && one)
+    let roles = ids.map(|id| {
+        if is_marked(id) {
+            Role::Lead
+        } else {
+            Role::Contact
+        }
+    });
+    roles.reduce(|all, one| if all == one { all } else { Role::Converted })
 }
 
 /// The ID in the cause of a duplicate's merge, by which its late events are recognised.
@@ -283,13 +298,16 @@ impl<'a> Follower<'a> {
         };
         let mut ours = self.customer(&id).await?;
         let is_duplicate = has_link_from(&ours, &duplicate_cause(&id));
+        let our_role = role(&ours, &self.person);
         let is_weaker = !settings.keeps_key(&id, &address);
         if !ours.owns(&address) {
             let theirs = self.customer(&address).await?;
             let has_moved = is_weaker && ours.owned().any(|one| one.name == EMAIL);
-            let leads = is_lead(&ours, &self.person).zip(is_lead(&theirs, &self.person));
-            let is_conversion =
-                leads.is_some_and(|(a, b)| a != b) && !settings.shared.contains(EMAIL);
+            let roles = (our_role, role(&theirs, &self.person));
+            let is_conversion = matches!(
+                roles,
+                (Some(Role::Lead), Some(Role::Contact)) | (Some(Role::Contact), Some(Role::Lead))
+            ) && !settings.shared.contains(EMAIL);
             // The application's ID outranks the address, except that a lead's and a contact's ID may differ.
             let mut rules = settings.clone();
             rules.names.retain(|name| *name != id.name);
@@ -299,7 +317,7 @@ impl<'a> Follower<'a> {
             let conflict = rules.conflict(&ours, &theirs, &[], &address);
             match conflict {
                 Some(_) if is_weaker => return Ok(()),
-                None if is_conversion && leads == Some((true, false)) => {
+                None if is_conversion && our_role == Some(Role::Lead) => {
                     self.merge(&id, &address).await?
                 }
                 None if is_conversion || has_moved => self.merge(&address, &id).await?,
@@ -318,7 +336,8 @@ impl<'a> Follower<'a> {
         // A stronger application, such as a CRM, may have replaced the address that this one still has.
         let is_outranked =
             is_weaker && !settings.keeps_key(&address, &ours.key) && signal.attributes.is_empty();
-        let is_copy = self.person.is_copy || is_outranked;
+        let is_former_lead = self.person.is_lead && our_role == Some(Role::Converted);
+        let is_copy = self.person.is_copy || is_outranked || is_former_lead;
         let is_known = ours.identifiers.contains(&address) && !has_link_from(&ours, &signal.id);
         let time = if (is_copy && is_known) || is_duplicate {
             UNDATED.0

@@ -152,7 +152,7 @@ fn public_form(hook: &v1::Hook, form: &v1::PublicForm) -> Result<(), Status> {
                 .iter()
                 .any(|own| own.eq_ignore_ascii_case(application)),
         "hook.type",
-        "expected a signal type such as web.signup; Sojourn's own types, such as email.subscribed, are not allowed",
+        "expected a signal type such as newsletter.requested; Sojourn's own types, such as email.subscribed, are not allowed",
     )?;
     ensure(
         form.fields.len() <= FORM_FIELDS && form.fields.iter().all(|name| is_name(name)),

@@ -90,7 +90,7 @@ impl Allowances {
         true
     }
 
-    /// Takes back a submission that the server could not process.
+    /// Takes back a submission that had no effect.
     pub(super) fn refund(&self, limits: &[Limit]) {
         for limit in limits {
             self.0
