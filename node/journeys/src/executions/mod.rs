@@ -15,6 +15,8 @@ pub mod timeline;
 pub mod watch;
 mod weeks;
 
+pub use queries::reached_by;
+
 pub(crate) use register::register;
 
 pub use target::{Found, unreadable};

@@ -123,7 +123,7 @@ async fn first_found<T, F: Future<Output = Result<T, Status>>>(
 }
 
 /// The customer to whom a signal with these identifiers belongs, followed by those that it would merge with them.
-async fn reached_by(
+pub async fn reached_by(
     api: &ApiContext,
     call: &CallContext,
     workspace: &str,

@@ -3,9 +3,9 @@
 use crate::hooks::deliver::Intake;
 use sojourn_engine::clock;
 use sojourn_engine::convert::signal::signal_from;
-use sojourn_journey::customer::Customer;
 use sojourn_journey::plan::{PlanPart, plan};
 use sojourn_journey::signal::Identifier;
+use sojourn_node_journeys::executions::reached_by;
 use sojourn_node_journeys::linking::commands::resolve;
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
@@ -47,24 +47,19 @@ async fn entries(
     let Ok(mut signal) = signal_from(sent.clone()).map(|checked| checked.signal) else {
         return Ok(Vec::new());
     };
-    let identity = view.identity(space);
-    let Ok(route) = identity.map_or(Ok(None), |settings| settings.clean(&mut signal)) else {
+    let cleaned = view
+        .identity(space)
+        .map(|settings| settings.clean(&mut signal));
+    let reached = reached_by(&intake.api, call, space, "identifiers", &sent.identifiers).await?;
+    // Among customers who would be merged, one with runs decides whether a journey can start again.
+    let (Some(customer), None | Some(Ok(_))) = (
+        reached.iter().min_by_key(|one| one.runs.is_empty()),
+        cleaned,
+    ) else {
         return Ok(Vec::new());
     };
-    let linked = &signal.identifiers[..route.map_or(1, |route| route.identifiers.len())];
-    let (new, mut record) = (Customer::new(linked[0].clone()), None);
-    for key in linked {
-        let found = resolve(&intake.api, call, space, key).await?;
-        record = found.filter(|found| {
-            *key == new.key
-                || identity.is_some_and(|rules| rules.conflict(&new, found, linked, key).is_none())
-        });
-        if record.is_some() {
-            break;
-        }
-    }
-    let (catalog, record) = (view.workspace_or_empty(space), record.map(Arc::new));
-    let key = record.as_ref().map_or(&new.key, |record| &record.key);
+    let (catalog, key) = (view.workspace_or_empty(space), &customer.key);
+    let record = resolve(&intake.api, call, space, key).await?.map(Arc::new);
     let parts = plan(catalog, record.as_ref(), key, &signal, clock::wall()).parts;
     let entries = parts.into_iter().filter_map(|part| match part {
         PlanPart::Enter { journey, .. } => Some((journey, key.clone())),
