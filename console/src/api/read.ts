@@ -7,6 +7,7 @@ import {
   type MessageShape,
   toJsonString,
 } from "@bufbuild/protobuf";
+import { Code, ConnectError } from "@connectrpc/connect";
 import { QueryClient, useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
 import type { ApiError } from "../words/api-error";
@@ -40,13 +41,16 @@ export interface Read<T> {
 }
 
 export interface AskOptions {
-  /** Milliseconds between two calls. With `false`, the call is repeated only while it fails with a temporary error. */
+  /** Milliseconds between two calls. With `false`, the call is repeated only while the server cannot answer yet. */
   every?: number | false;
   /** Nothing is asked while this is false. */
   when?: boolean;
   /** Until there is an answer, that to the request before is shown if so many parts of both keys are equal. */
   keep?: number;
 }
+
+/** A timeout does not count, because repeating an expensive call would slow the server down further. */
+const isUnavailable = (error: unknown) => error instanceof ConnectError && error.code === Code.Unavailable;
 
 export function useAnswer<T>(
   key: readonly unknown[],
@@ -56,7 +60,7 @@ export function useAnswer<T>(
   const { data, error, dataUpdatedAt, refetch } = useQuery({
     queryKey: key,
     queryFn: ({ signal }) => ask(signal),
-    refetchInterval: ({ state }) => every || (state.error && toApiError(state.error).passing ? refresh : false),
+    refetchInterval: ({ state }) => every || (isUnavailable(state.error) ? refresh : false),
     enabled: when,
     placeholderData: (before, query) =>
       keep !== undefined && key.slice(0, keep).every((part, at) => part === query?.queryKey[at]) ? before : undefined,
