@@ -434,9 +434,9 @@ test(
     for (const [name, operator, label, value, expected] of [
       ["postcode", "is not", "Value", "10115", "bob cy di"],
       ["renews", "is in the last", "Period", "30", "ann"],
-      ["renews", "is before the last", "Period", "30", "bob"],
+      ["renews", "is more than … ago", "Period", "30", "bob"],
       ["renews", "is in the next", "Period", "30", "cy"],
-      ["renews", "is after the next", "Period", "30", "di"],
+      ["renews", "is more than … away", "Period", "30", "di"],
       ["renews", "is on", "Value", day(-50), "bob"],
       ["renews", "is on or after", "Value", day(5), "cy di"],
       ["renews", "is before", "Value", day(5), "ann bob"],

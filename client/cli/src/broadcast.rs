@@ -37,7 +37,7 @@ pub struct SendArgs {
     /// Audience to send to
     #[arg(long, value_name = "NAME", required_unless_present_any = ["everyone", "resend_of"])]
     audience: Option<String>,
-    /// Send to all customers instead of an audience
+    /// Send to all customers who have an email address
     #[arg(long, conflicts_with = "audience")]
     everyone: bool,
     /// Skip the members of this audience; can be repeated

@@ -2,14 +2,17 @@
 import { type Operator, type Row, isNumber, operandOf } from "./condition";
 import { dateOperators } from "./date-tests";
 
-/** `texts` and `numbers` are lists. */
-export type FieldType = "text" | "number" | "boolean" | "date" | "texts" | "numbers";
+/** `texts` and `numbers` are lists. `digits` is text that an audience can also read as a number. */
+export type FieldType = "text" | "digits" | "number" | "boolean" | "date" | "texts" | "numbers";
 
 const ofValues = ["is", "is_not", "in", "not_in"] as const;
 const ofLists = ["includes", "not_includes", "empty", "not_empty"] as const;
+const ofText = ["contains", "not_contains", "starts", "ends"] as const;
+const ofNumbers = ["greater", "at_least", "less", "at_most"] as const;
 const fitting: Record<FieldType, readonly Operator[]> = {
-  text: [...ofValues, "contains", "not_contains", "starts", "ends"],
-  number: [...ofValues, "greater", "at_least", "less", "at_most"],
+  text: [...ofValues, ...ofText],
+  digits: [...ofValues, ...ofText, ...ofNumbers],
+  number: [...ofValues, ...ofNumbers],
   boolean: ["true", "false"],
   date: dateOperators,
   texts: ofLists,
@@ -30,7 +33,7 @@ export function typeOfSample(
   if (kind === "number" || kind === "boolean") return kind;
   if (kind === "list") return /^\[-?\d/.test(example) ? "numbers" : "texts";
   if (kind !== "text") return undefined;
-  if (lenient && /^-?\d+\.\d\d$/.test(example)) return "number";
+  if (lenient && isNumber(example)) return "digits";
   if (lenient && /^(?:true|false)$/i.test(example)) return "boolean";
   return DATE.test(example) ? "date" : "text";
 }
@@ -43,6 +46,6 @@ export function editRow(row: Row, parts: Partial<Row>, type: FieldType | undefin
   const [before, after] = [operandOf(row.operator), operandOf(next.operator)];
   const isTime = [before, after].some((operand) => operand === "day" || operand === "duration");
   if ((isTime && before !== after) || (after === "number" && !isNumber(next.value))) next.value = "";
-  if (type) next.asText = type === "text" || type === "texts" || type === "date";
+  if (type && type !== "digits") next.asText = type === "text" || type === "texts" || type === "date";
   return next;
 }

@@ -72,7 +72,8 @@ function describe(condition: Condition, nested: boolean, clause: boolean): strin
     const { field, operator, value } = condition;
     const operand = operandOf(operator);
     const shown = operand === "day" ? dateLabel(value) : operand === "duration" ? durationWords(value) : value;
-    return `${fieldLabel(field)} ${operators[operator]}${operand === "none" ? "" : ` ${shown || BLANK}`}`;
+    const [verb, ending = ""] = operators[operator].split(" …");
+    return `${fieldLabel(field)} ${verb}${operand === "none" ? "" : ` ${shown || BLANK}`}${ending}`;
   }
   const text = condition.items
     .map((item) => describe(item, true, clause))

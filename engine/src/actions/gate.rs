@@ -259,7 +259,7 @@ async fn check_resend(attempt: &Attempt, customer: &Customer) -> Result<(), Atte
     match Box::pin(Recipients::of(broadcast).needs_email(shard, workspace, customer)).await {
         Ok(true) => Ok(()),
         Ok(false) => Err(AttemptResult::Skipped {
-            reason: "withdrawn: the original has been opened or has bounced".to_owned(),
+            reason: "withdrawn: the original was opened, bounced or expired".to_owned(),
         }),
         Err(error) => Err(postpone(&error.to_string())),
     }

@@ -4,7 +4,7 @@
 //! because their marks are merged with them.
 
 use super::list::Entry;
-use super::recipients::Recipients;
+use super::recipients::{Choice, Recipients};
 use super::selection::SOURCE;
 use crate::audience;
 use crate::convert::value::identifier_to;
@@ -20,6 +20,8 @@ use tokio::time::Instant;
 
 /// The buckets that are read between two checks of the deadline.
 const PAGE: usize = 1_024;
+/// The same, if each member's history is read too.
+const HISTORY_PAGE: usize = 64;
 
 /// The number of members, or `None` until the shard has computed a revision of the audience.
 pub fn count(context: &ShardContext, workspace: &str, name: &str, revision: u64) -> Option<u64> {
@@ -49,7 +51,7 @@ pub(crate) fn ready_revision(
     Ok(newest)
 }
 
-/// Visits the members, evicted ones too, with the hashes of their records. It starts at the hash `from`, and reads at least
+/// Visits the customers, evicted ones too, with the hashes of their records. It starts at the hash `from`, and reads at least
 /// one page. If it has not finished by `until`, it returns the hash at which to continue. This blocks.
 ///
 /// # Errors
@@ -59,15 +61,17 @@ pub fn visit(
     (workspace, recipients): (&str, Recipients<'_>),
     mut from: u64,
     until: Instant,
-    mut visit: impl FnMut(u64, &CustomerState) -> Result<(), ReadError>,
+    mut visit: impl FnMut(u64, &CustomerState, Choice) -> Result<(), ReadError>,
 ) -> Result<Option<u64>, String> {
+    let page = if recipients.is_resend() {
+        HISTORY_PAGE
+    } else {
+        PAGE
+    };
     loop {
         let now = context.env.clock.now();
-        let scanned = audience::scan(context, workspace, from, PAGE, &mut |hash, record| {
-            if recipients.lists(context, hash, record, now)? {
-                visit(hash, record)?;
-            }
-            Ok(())
+        let scanned = audience::scan(context, workspace, from, page, &mut |hash, record| {
+            visit(hash, record, recipients.choose(context, hash, record, now)?)
         });
         match scanned.map_err(|error| error.to_string())? {
             Some(next) if Instant::now() < until => from = next,
@@ -88,8 +92,8 @@ pub(super) fn list(
 ) -> Result<Vec<Entry>, String> {
     let revision = ready_revision(context, workspace, recipients)?;
     let scan = |from: u64, found: &mut Vec<u64>| {
-        let add = |record: u64, _: &CustomerState| {
-            found.push(record);
+        let add = |record: u64, _: &CustomerState, choice: Choice| {
+            found.extend(choice.is_listed.then_some(record));
             Ok(())
         };
         visit(context, (workspace, recipients), from, until, add)

@@ -12,6 +12,9 @@ use sojourn_proto::v1::BatchOutcome;
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
 
+/// The lowest bits of an address's hash in a review, if nobody may get the email at that address.
+pub const BARRED: u64 = 0b11;
+
 /// Whether a broadcast goes to each address once.
 pub fn is_once_per_address(broadcast: &CatalogBroadcast) -> bool {
     let content = broadcast.content.as_ref();
@@ -20,7 +23,7 @@ pub fn is_once_per_address(broadcast: &CatalogBroadcast) -> bool {
 
 /// The hash of a customer's address, if it is valid. Reviews set its lowest bit for members who would get no email.
 pub fn address_hash(customer: &Customer) -> Option<u64> {
-    email_address(customer).map(|address| xxh3_64(address.as_bytes()) << 1)
+    email_address(customer).map(|address| xxh3_64(address.as_bytes()) << 2)
 }
 
 /// The subject of a customer's current address, if the broadcast goes to each address once. It is marked as done for the
@@ -69,16 +72,33 @@ pub fn choose(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
         members.extend(own.map(|(address, record)| (address, record, shard)));
     }
     members.sort_unstable();
-    let mut previous = None;
-    for (address, record, shard) in members {
-        let is_taken = previous.replace(address >> 1) == Some(address >> 1);
-        choices[shard].push(if is_taken {
-            record
-        } else {
-            claim(record, address)
-        });
+    for sharing in members.chunk_by(|a, b| a.0 >> 2 == b.0 >> 2) {
+        let mut is_taken = sharing.iter().any(|one| one.0 & BARRED == BARRED);
+        for &(address, record, shard) in sharing.iter().filter(|one| one.0 & BARRED != BARRED) {
+            choices[shard].push(if is_taken {
+                record
+            } else {
+                claim(record, address)
+            });
+            is_taken = true;
+        }
     }
     choices
+}
+
+/// How many members would get the email, were it not for another customer at their address.
+pub fn surplus(mut addresses: Vec<u64>) -> usize {
+    addresses.sort_unstable();
+    let of_address = |sharing: &[u64]| {
+        let reached = sharing.iter().filter(|one| **one & 1 == 0).count();
+        reached.saturating_sub(usize::from(
+            sharing.iter().all(|one| one & BARRED != BARRED),
+        ))
+    };
+    addresses
+        .chunk_by(|a, b| a >> 2 == b >> 2)
+        .map(of_address)
+        .sum()
 }
 
 /// Why a record must not enter with its current address.

@@ -9,6 +9,7 @@ use crate::shard::customer::CustomerState;
 use crate::shard::read::ReadError;
 use sojourn_journey::audience::Key;
 use sojourn_journey::broadcast::{journey_name, of_journey};
+use sojourn_journey::contact::EMAIL;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::time::Time;
 use sojourn_proto::stored::{CatalogBroadcast, PastRequest};
@@ -24,6 +25,15 @@ pub struct Recipients<'a> {
     everyone: bool,
     exclude: &'a [String],
     resend_of: &'a str,
+}
+
+/// How a choice of customers treats one of them.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Choice {
+    /// They belong on the list.
+    pub is_listed: bool,
+    /// They are excluded or have read the original, so a broadcast that goes to each address once avoids theirs.
+    pub bars_address: bool,
 }
 
 impl<'a> From<&'a BroadcastContent> for Recipients<'a> {
@@ -84,7 +94,11 @@ impl<'a> Recipients<'a> {
     }
 
     pub(crate) fn is_member(self, customer: &Customer, now: Time) -> bool {
-        self.everyone || customer.audiences.is_member(Key::of(self.audience), now)
+        match self.everyone {
+            // Anonymous visitors can outnumber the others many times over.
+            true => customer.address(EMAIL).is_some(),
+            false => customer.audiences.is_member(Key::of(self.audience), now),
+        }
     }
 
     /// Whether a customer is in an excluded audience. They are listed anyway, so that the results say why they got nothing.
@@ -94,38 +108,29 @@ impl<'a> Recipients<'a> {
             .any(|name| customer.audiences.is_member(Key::of(name), now))
     }
 
-    /// Whether a record belongs on the list. This blocks.
-    pub(super) fn lists(
+    /// Whether choosing a customer reads their history.
+    pub(super) fn is_resend(self) -> bool {
+        !self.resend_of.is_empty()
+    }
+
+    /// Decides about one record. This blocks.
+    pub(super) fn choose(
         self,
         shard: &ShardContext,
         hash: u64,
         record: &CustomerState,
         now: Time,
-    ) -> Result<bool, ReadError> {
-        let is_member = self.is_member(&record.customer, now);
-        if !is_member || self.resend_of.is_empty() {
-            return Ok(is_member);
+    ) -> Result<Choice, ReadError> {
+        let mut choice = Choice {
+            is_listed: self.is_member(&record.customer, now),
+            bars_address: false,
+        };
+        if choice.is_listed && self.is_resend() {
+            let events = stored_events(shard, hash, record)?;
+            choice = self.by_messages(shard.view().workspace_or_empty(&record.workspace), events);
         }
-        if record.customer.owned().count() > 1 {
-            return Handle::current().block_on(self.needs_email(
-                shard,
-                &record.workspace,
-                &record.customer,
-            ));
-        }
-        // Reading the history directly does not wake the customer.
-        let (mut events, mut next) = (Vec::new(), Some(0));
-        while let Some(from) = next {
-            let request = PastRequest {
-                messages: true,
-                from,
-                ..PastRequest::default()
-            };
-            let page = page::read(shard, hash, record, &request)?;
-            events.extend(page.messages);
-            next = page.next;
-        }
-        Ok(self.is_unopened(shard.view().workspace_or_empty(&record.workspace), events))
+        choice.bars_address |= self.excludes(&record.customer, now);
+        Ok(choice)
     }
 
     /// False if this is a resend, and the customer has no unopened copy of the original.
@@ -135,22 +140,17 @@ impl<'a> Recipients<'a> {
         workspace: &str,
         customer: &Customer,
     ) -> Result<bool, ReadError> {
-        if self.resend_of.is_empty() {
+        if !self.is_resend() {
             return Ok(true);
         }
-        let records = shard.remote.records().ok_or(ReadError::Elsewhere)?;
-        let events = events_of(
-            &*records,
-            workspace,
-            customer,
-            Instant::now() + limits::DEADLINE,
-        )
-        .await?;
-        Ok(self.is_unopened(shard.view().workspace_or_empty(workspace), events))
+        let events = all_events(shard, workspace, customer).await?;
+        Ok(self
+            .by_messages(shard.view().workspace_or_empty(workspace), events)
+            .is_listed)
     }
 
-    /// Whether the original was delivered, and the customer has reacted neither to it nor to any resend of the same email.
-    fn is_unopened(self, space: &WorkspaceView, events: Vec<MessageEvent>) -> bool {
+    /// A resend lists those who got the original, and have reacted neither to it nor to any resend of the same email.
+    fn by_messages(self, space: &WorkspaceView, events: Vec<MessageEvent>) -> Choice {
         let (messages, original) = (fold(events), journey_name(self.resend_of));
         let first = first_send(space, self.resend_of);
         let was_read = |message: &MessageRecord| {
@@ -163,11 +163,48 @@ impl<'a> Recipients<'a> {
             reactions.iter().any(Option::is_some)
                 && of_journey(&message.journey).is_some_and(|name| first_send(space, name) == first)
         };
-        messages
+        let has_read = messages.iter().any(was_read);
+        let was_delivered = messages
             .iter()
-            .any(|one| one.journey == original && one.status() == MessageStatus::Sent)
-            && !messages.iter().any(was_read)
+            .any(|one| one.journey == original && one.status() == MessageStatus::Sent);
+        Choice {
+            is_listed: was_delivered && !has_read,
+            bars_address: has_read,
+        }
     }
+}
+
+async fn all_events(
+    shard: &ShardContext,
+    workspace: &str,
+    customer: &Customer,
+) -> Result<Vec<MessageEvent>, ReadError> {
+    let records = shard.remote.records().ok_or(ReadError::Elsewhere)?;
+    let until = Instant::now() + limits::DEADLINE;
+    events_of(&*records, workspace, customer, until).await
+}
+
+/// Like [`all_events`], but it blocks, and does not wake a customer who has only one record.
+fn stored_events(
+    shard: &ShardContext,
+    hash: u64,
+    record: &CustomerState,
+) -> Result<Vec<MessageEvent>, ReadError> {
+    if record.customer.owned().count() > 1 {
+        return Handle::current().block_on(all_events(shard, &record.workspace, &record.customer));
+    }
+    let (mut events, mut next) = (Vec::new(), Some(0));
+    while let Some(from) = next {
+        let request = PastRequest {
+            messages: true,
+            from,
+            ..PastRequest::default()
+        };
+        let page = page::read(shard, hash, record, &request)?;
+        events.extend(page.messages);
+        next = page.next;
+    }
+    Ok(events)
 }
 
 /// The broadcast at the start of a chain of resends. A resend names an older broadcast, so the chain ends.

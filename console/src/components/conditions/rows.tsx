@@ -26,6 +26,7 @@ import {
 } from "../../document/measure";
 import { checkSignal } from "../../document/signal-type";
 import { Button, IconButton } from "../button";
+import { Check } from "../field";
 import { Icon } from "../icon";
 import { Amount, Input, SIGNAL_PLACEHOLDER, Select, controlClass } from "./controls";
 import style from "./rows.module.css";
@@ -170,6 +171,16 @@ function RowFields({ item: row, subject, known, change }: Editing<Row>) {
         {type && <optgroup label="For other kinds of value">{options(false)}</optgroup>}
       </select>
       <ValueInput row={row} examples={known.values.get(row.field)} commit={(value, join) => update({ value }, join)} />
+      {!known.measures && !type && isAmbiguous(row) && (
+        <div className={style.whole}>
+          <Check
+            label="This field holds text"
+            hint="Its type is not known yet."
+            checked={row.asText}
+            onChange={({ target }) => update({ asText: target.checked })}
+          />
+        </div>
+      )}
       {!known.measures && isAmbiguous(row) && editRow(row, {}, type, offered).asText !== row.asText && (
         <p className={style.whole} role="status">
           This field {row.asText ? "does not arrive" : "arrives"} as text, so it never equals this value.{" "}

@@ -50,6 +50,7 @@ function ControlDialog({ workspace, broadcast, control, close }: Props & { contr
   const { name, content, listed, atMost } = broadcast;
   const { verb, done, text } = controls[control];
   const who = useWho({ why: false });
+  const mustCount = control === "resume" && listed === undefined;
   const review = useAnswer(
     ["broadcast size", useId()],
     (signal) =>
@@ -59,9 +60,10 @@ function ControlDialog({ workspace, broadcast, control, close }: Props & { contr
         signal,
         countTimeout,
       ),
-    { every: false, when: control === "resume" && listed === undefined },
+    { every: false, when: mustCount },
   );
   const members = review.data?.reach?.members;
+  const isCounting = mustCount && !review.data && !review.error;
   const hasOutgrown = members !== undefined && members > atMost;
   const ceiling = useCeiling(
     members,
@@ -79,13 +81,14 @@ function ControlDialog({ workspace, broadcast, control, close }: Props & { contr
       title={`${verb} ${broadcastTitle(name)}`}
       verb={`${verb} broadcast`}
       danger={control === "cancel"}
-      ready={!hasOutgrown || ceiling.value !== undefined}
+      ready={!isCounting && (!hasOutgrown || ceiling.value !== undefined)}
       needs={who.needs}
       close={close}
       act={act}
       done={`Broadcast ${done}`}
     >
       <p>{text}</p>
+      {isCounting && <Quiet>Counting the recipients…</Quiet>}
       {hasOutgrown && ceiling.field}
       {who.fields}
     </Decision>

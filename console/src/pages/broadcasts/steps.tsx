@@ -39,7 +39,11 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
           <div className={style.stack}>
             <SelectField
               label="Audience"
-              hint={chosen && `Condition: ${audienceLabel(chosen.when)}`}
+              hint={
+                everyone
+                  ? "All customers who have an email address."
+                  : chosen && `Condition: ${audienceLabel(chosen.when)}`
+              }
               value={everyone ? EVERYONE : (chosen?.name ?? "")}
               onChange={({ target: { value } }) =>
                 choose({
@@ -108,7 +112,7 @@ export function useSample(workspace: string, { audience, everyone, template }: C
     ["broadcast sample", workspace, audience, template],
     async (signal) => {
       const [first] = everyone
-        ? (await call(Customers.method.list, { workspace, pageSize: 1 }, signal)).customers
+        ? (await call(Customers.method.list, { workspace, search: "@", pageSize: 1 }, signal)).customers
         : (await listMembers(workspace, audience, { most: 1, signal })).items;
       const customer = first?.identifiers[0];
       const who = customer ? { customer } : { attributes: JSON.stringify({ email: "sample@example.org" }) };

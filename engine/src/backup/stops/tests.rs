@@ -91,6 +91,21 @@ fn no_broadcast_continues_by_itself() {
 }
 
 #[test]
+fn a_rescheduled_broadcast_keeps_its_new_time() {
+    let on = |day: i64| CatalogBroadcast {
+        starts_at: day,
+        content: Some(v1::BroadcastContent {
+            at: format!("2027-01-{day}T09:00"),
+            ..Default::default()
+        }),
+        ..Default::default()
+    };
+    let mut all = vec![on(10)];
+    keep_broadcast(&mut all, on(20));
+    assert_eq!(all, [on(20)]);
+}
+
+#[test]
 fn whatever_was_closed_or_deleted_comes_back_stopped() {
     for later in [
         v1::JourneyState::Held,

@@ -138,12 +138,7 @@ fn total(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach
     let (mut reach, mut addresses) = (v1::AudienceReach::default(), Vec::new());
     for answer in answers {
         reach.members += answer.total;
-        addresses.extend(
-            answer
-                .addresses
-                .into_iter()
-                .filter(|address| address & 1 == 0),
-        );
+        addresses.extend(answer.addresses);
         for (all, more) in [
             (&mut reach.excluded, answer.excluded),
             (&mut reach.notes, answer.notes),
@@ -153,11 +148,7 @@ fn total(answers: Vec<BatchAnswer>, once_per_address: bool) -> v1::AudienceReach
             }
         }
     }
-    addresses.sort_unstable();
-    let copies = addresses
-        .windows(2)
-        .filter(|pair| pair[0] == pair[1])
-        .count();
+    let copies = once::surplus(addresses);
     if copies > 0 {
         let (all, reason) = match once_per_address {
             true => (&mut reach.excluded, SHARED_ADDRESS),

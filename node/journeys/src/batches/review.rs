@@ -5,7 +5,7 @@ use super::counts::add;
 use super::reach::recipients;
 use crate::limits;
 use sojourn_engine::actions::gate::{Forecast, Prediction, Refusal};
-use sojourn_engine::batch::recipients::Recipients;
+use sojourn_engine::batch::recipients::{Choice, Recipients};
 use sojourn_engine::batch::{members, once};
 use sojourn_engine::catalog::broadcasts::{deadline, schedule};
 use sojourn_engine::clock;
@@ -50,10 +50,19 @@ pub(super) fn scan(
         .batches
         .get(wanted.batch)
         .cloned();
+    let compares_addresses =
+        !wanted.only_total && wanted.broadcast.iter().any(once::is_once_per_address);
     let (mut answer, mut from) = (BatchAnswer::default(), wanted.from);
     loop {
-        let review = |hash: u64, record: &CustomerState| -> Result<(), ReadError> {
-            if list.as_ref().is_some_and(|list| !list.has_record(hash)) {
+        let review = |hash: u64, record: &CustomerState, choice: Choice| -> Result<(), ReadError> {
+            if compares_addresses
+                && choice.bars_address
+                && let Some(address) = once::address_hash(&record.customer)
+            {
+                answer.addresses.push(address | once::BARRED);
+                answer.records.extend(list.as_ref().map(|_| hash));
+            }
+            if !choice.is_listed || list.as_ref().is_some_and(|list| !list.has_record(hash)) {
                 return Ok(());
             }
             answer.total += 1;

@@ -24,6 +24,7 @@ pub(super) fn complete(
             (content.audience, content.everyone) = (original.audience, original.everyone);
             content.exclude.extend(original.exclude);
         }
+        content.once_per_address |= original.once_per_address;
         if content.template.is_empty() {
             content.template = original.template;
         }

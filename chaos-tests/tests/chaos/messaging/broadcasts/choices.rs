@@ -60,30 +60,38 @@ async fn everyone_gets_a_broadcast_unless_they_are_excluded_before_it_leaves() -
         )
         .await?;
     }
-    let send = "broadcast send news --everyone --template news --exclude pro";
+    // One customer shares an excluded member's address, and one has none.
+    set(
+        client,
+        "crm=1",
+        json!({ "plan": "free", "email": address(0) }),
+    )
+    .await?;
+    set(client, "crm=2", json!({ "plan": "free" })).await?;
+    let send = "broadcast send news --everyone --template news --exclude pro --once-per-address";
     let review = cli.json(&words(send)).await?;
     ensure!(
-        review["members"] == 5
+        review["members"] == 6
             && review["reached"] == 3
             && review["excluded"][0]["code"] == "excluded",
         "{review}"
     );
     for (line, problem) in [
-        (format!("{send} --at-most 4"), "has 5 members"),
+        (format!("{send} --at-most 4"), "has 6 members"),
         (format!("{send} --exclude typo"), "no audience"),
         (format!("{SEND} --exclude pro"), "chosen and excluded"),
     ] {
         says(&run(&cli, 1, &line).await?, problem)?;
     }
     run(&cli, 0, "sending pause --reason test").await?;
-    run(&cli, 0, &format!("{send} --at-most 5 --once-per-address")).await?;
+    run(&cli, 0, &format!("{send} --at-most 6")).await?;
     until_news(client, "they have entered", |_, counts| counts.entered == 3).await?;
     says(&run(&cli, 1, "audience delete pro").await?, "news")?;
     let resend = "broadcast send again --resend-of news --at-most 5";
     says(&run(&cli, 1, resend).await?, "has not ended")?;
     add_members(client, 2..3).await?;
     run(&cli, 0, "sending resume").await?;
-    ensure!(sent(client).await?.skipped == 3);
+    ensure!(sent(client).await?.skipped == 4);
     ensure!(recipients(&shop.relay) == addresses(3..5));
     says(&run(&cli, 1, resend).await?, "no tracked opens")
 }
