@@ -29,7 +29,12 @@ async fn a_skipped_signal_is_recorded_for_every_execution() -> Result<()> {
     ] {
         let receipt = send(&client, signal(kind, &ann, id)).await?;
         assert_eq!(
-            Vec::from_iter(receipt.parts.iter().map(|p| p.fate.word())),
+            Vec::from_iter(
+                receipt
+                    .parts
+                    .iter()
+                    .filter_map(|p| Some(p.fate.as_ref()?.word()))
+            ),
             expected
         );
     }
