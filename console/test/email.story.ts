@@ -106,7 +106,13 @@ test("saving a template and publishing its journey both warn of a value that the
   await user.sees("reads vars.tier, which version 1 of journey news does not provide");
   expect(await user.barriers()).toEqual([]);
 
-  await api.journeys.putDraft({ workspace, journey: "news", text: journey.replace("90d", "60d"), actor: "kim" });
+  await api.journeys.putDraft({
+    workspace,
+    journey: "news",
+    baseVersion: 1,
+    text: journey.replace("90d", "60d"),
+    actor: "kim",
+  });
   await user.open(`/w/${workspace}/journeys/news/edit`);
   await user.click(user.button("Publish…"));
   await user.page

@@ -209,8 +209,7 @@ async fn check(
             plan = plan::compare(&objects, &remote, steps, args.prune);
             plan.rehearse(client, &remote).await?;
         }
-        plan.problems
-            .extend(found.iter().map(|drift| drift.problem(on_drift)));
+        plan.problems.extend(drift::problems(&found, on_drift));
         (plan.drift, plan.unrecorded) = (found, unrecorded);
     } else if matches!(on_drift, Some(OnDrift::Stop | OnDrift::Keep)) {
         let why = "detecting drift needs feature level 10; finish upgrading the cluster, or omit --on-drift";

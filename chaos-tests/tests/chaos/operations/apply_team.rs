@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 #[rustfmt::skip]
 const EDITS: &[(&str, &str)] = &[
     ("workspace update default --time-zone UTC", "changed workspace time_zone"),
-    ("identity put email visitor phone --shared visitor", "changed identity "),
+    ("identity put email visitor --shared visitor", "changed identity "),
     ("endpoint put warehouse --url http://127.0.0.1:9/v2", "changed endpoint warehouse"),
     ("endpoint put slack --url http://127.0.0.1:9/v2", "changed integration slack"),
     ("integration delete erp", "deleted integration erp"),

@@ -78,22 +78,6 @@ impl Drift {
         })
     }
 
-    pub fn problem(&self, choice: Option<OnDrift>) -> Problem {
-        let mut problem = Problem::error(&self.path, self.describe());
-        problem.detail.warning = choice != Some(OnDrift::Stop);
-        problem.detail.help = String::from(match choice {
-            Some(OnDrift::Stop) => {
-                "update the directory to match (see `sojourn pull`), or choose `--on-drift keep` or `--on-drift overwrite`"
-            }
-            Some(OnDrift::Keep) => "it is kept as it is; update the directory to match",
-            Some(OnDrift::Overwrite) => "applying overwrites that change",
-            None => {
-                "applying overwrites that change; `--on-drift stop` or `--on-drift keep` prevents this"
-            }
-        });
-        problem
-    }
-
     pub fn to_json(&self) -> Value {
         let (editor, at) = self.edit.clone().unzip();
         let kind = match self.key.0 {
@@ -102,6 +86,27 @@ impl Drift {
         };
         json!({ "kind": kind, "name": self.name, "change": self.change, "editor": editor, "edited_at": json::time(at) })
     }
+}
+
+/// Reports each drifted part, followed by one piece of advice for all of them.
+pub(super) fn problems(drift: &[Drift], choice: Option<OnDrift>) -> Vec<Problem> {
+    let mut problems = Vec::from_iter(drift.iter().map(|one| match choice {
+        Some(OnDrift::Stop) => Problem::error(&one.path, one.describe()),
+        _ => Problem::warning(&one.path, one.describe()),
+    }));
+    if let Some(last) = problems.last_mut() {
+        last.detail.help = String::from(match choice {
+            Some(OnDrift::Stop) => {
+                "update the directory to match (see `sojourn pull`), or choose `--on-drift keep` or `--on-drift overwrite`"
+            }
+            Some(OnDrift::Keep) => "such changes are kept; update the directory to match",
+            Some(OnDrift::Overwrite) => "applying overwrites such changes",
+            None => {
+                "applying overwrites such changes, unless you add `--on-drift stop` or `--on-drift keep`"
+            }
+        });
+    }
+    problems
 }
 
 /// Reads the server's records; `None` if its release or feature level keeps none.
