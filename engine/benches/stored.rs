@@ -1,6 +1,6 @@
-//! What a decision's stored form costs: a signal that moves one execution, as bytes and back.
+//! Measures encoding and decoding a decision in which one signal moves one execution.
 //!
-//! Says nothing of deciding (the benches of `journey`), of the log (those of `cluster`), or of the wire.
+//! Deciding and logging have their own benchmarks, in `journey` and `cluster`.
 
 use criterion::{Criterion, criterion_group, criterion_main};
 use sojourn_engine::convert::signal::signal_to;
@@ -38,7 +38,7 @@ fn signal(kind: &str) -> Signal {
     }
 }
 
-/// The second signal of an application, decided.
+/// The decision on an application's second signal.
 fn decision() -> Decision {
     let loan = Journey::compile(LOAN, &Known::default()).expect("a good journey");
     let loan = loan.compiled;

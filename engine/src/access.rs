@@ -13,5 +13,5 @@ pub use permission::{Permission, Permissions};
 pub use profile::{BUILT_IN, BuiltIn, EXTERNAL, SUPER_ADMIN, built_in};
 pub use state::{AccessState, Rejection, expiry};
 
-/// The place of a grant that applies to every workspace and to the cluster itself.
+/// The scope of a grant that applies to every workspace and to the cluster itself.
 pub const EVERYWHERE: &str = "*";

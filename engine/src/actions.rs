@@ -1,10 +1,11 @@
-//! What the owner does in the world: fires timers when they are due, does actions, releases what a hold kept. Everything
-//! comes back in as an input, through the same actor as a signal.
+//! A shard owner's side effects: firing timers, running actions and releasing held inputs. Each result comes back as an
+//! input, through the same actor as a signal.
 //!
-//! The path of an action: [`scheduler`] (what is due, by [`due_queue`]) → [`attempt_queue`] (at most so many under way for an
-//! endpoint and shard) → [`endpoint_limiter`] (for the whole node: [`priority`], concurrency, rate, [`breaker`]) → [`attempt`], which does
-//! it by its kind: [`webhook`] (signed by [`signature`], again after [`backoff`]), [`record`], [`email`], [`signal`], [`log`].
-//! Messages to customers pass the [`gate`] when their turn comes. Calls and tasks are done by others: they are on the [`work_board`].
+//! An action passes through the [`scheduler`] (ordered by [`due_queue`]), the [`attempt_queue`] (concurrency per shard and
+//! endpoint) and the [`endpoint_limiter`] (node-wide [`priority`], concurrency, rate and [`breaker`]). [`attempt`] then
+//! dispatches on its kind: [`webhook`] (with a [`signature`] and [`backoff`]), [`record`], [`email`], [`signal`] or [`log`].
+//! Messages to customers pass the [`gate`] just before they are sent. Calls and tasks wait on the [`work_board`] for workers
+//! and people.
 
 pub mod attempt;
 pub mod attempt_queue;

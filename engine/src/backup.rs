@@ -14,7 +14,7 @@ use sojourn_proto::stored::BackupPart;
 use sojourn_proto::stored::backup_part::Part;
 use std::io::{BufRead, BufReader, Read};
 
-/// No part has more bytes: a chunk of a checkpoint is the largest.
+/// The maximum size of a part. Checkpoint chunks are the largest.
 const PART_MAX: usize = 65 << 20;
 
 fn push_part(page: &mut Vec<u8>, part: Part) {
@@ -23,7 +23,7 @@ fn push_part(page: &mut Vec<u8>, part: Part) {
     page.extend_from_slice(&part);
 }
 
-/// Gives the parts of pages that were joined.
+/// Visits the parts in a sequence of concatenated pages.
 fn each_part(pages: &[u8], mut each: impl FnMut(Part) -> Result<(), String>) -> Result<(), String> {
     let unreadable = |e: std::io::Error| format!("it cannot be decompressed: {e}");
     let mut reader = BufReader::new(zstd::Decoder::new(pages).map_err(unreadable)?);
@@ -47,7 +47,7 @@ fn each_part(pages: &[u8], mut each: impl FnMut(Part) -> Result<(), String>) -> 
     Ok(())
 }
 
-/// A hash as people and programs see it.
+/// Formats a hash for display and the API.
 pub fn hash_text(hash: u128) -> String {
     format!("{hash:032x}")
 }

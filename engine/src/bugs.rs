@@ -24,12 +24,12 @@ pub(crate) fn panic_point(name: impl std::fmt::Display) {
 /// A bug that can be put back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
-    /// A decision names how many there were before it, and not which one was the last; and nothing waits for the fate of what
-    /// was decided by an actor that is no more, as who trusts in such numbers would not.
+    /// A decision names the number of its predecessors instead of the last one's ID, and a waking customer does not wait for
+    /// its earlier decisions.
     SequenceNumber,
-    /// A replica that is given the history of a shard does not take the index of receipts.
+    /// A replica that receives a shard's history drops the receipt index.
     ForgottenReceipts,
-    /// A new owner arms no timer of those that were armed before.
+    /// A new owner does not schedule existing timers.
     ForgottenTimers,
     /// Routing remembers pointers and skips the records that it has seen redirect.
     CachedPointer,
@@ -56,11 +56,10 @@ mod there {
     use std::sync::atomic::{AtomicU8, Ordering};
 
     static BUG: AtomicU8 = AtomicU8::new(0);
-    /// How many decisions of its customer there were before each, as its owner believed: the number that decisions would
-    /// bear. All nodes of a world are in one process.
+    /// The sequence number that each decision's owner would have given it. All simulated nodes share one process.
     static NUMBERS: Mutex<BTreeMap<DecisionId, u64>> = Mutex::new(BTreeMap::new());
 
-    /// From now on, everything in this process has this bug.
+    /// Enables a bug for the whole process.
     pub fn put_back(bug: Bug) {
         BUG.store(bug as u8 + 1, Ordering::Relaxed);
     }
@@ -82,12 +81,12 @@ mod there {
             .unwrap_or(from)
     }
 
-    /// Whether this bug has been put back.
+    /// Whether this bug is enabled.
     pub fn has(bug: Bug) -> bool {
         BUG.load(Ordering::Relaxed) == bug as u8 + 1
     }
 
-    /// A decision is made behind another.
+    /// Records a decision's predecessor.
     pub(crate) fn decided(id: DecisionId, previous: Option<DecisionId>) {
         if has(Bug::SequenceNumber) {
             let number = number(previous) + 1;
@@ -100,7 +99,7 @@ mod there {
             .unwrap_or(0)
     }
 
-    /// Whether a decision was made on this very state.
+    /// Whether a decision was made on exactly this state.
     pub(crate) fn follows(last: Option<DecisionId>, previous: Option<DecisionId>) -> bool {
         last == previous || (has(Bug::SequenceNumber) && number(last) == number(previous))
     }
@@ -123,7 +122,7 @@ mod none {
         from
     }
 
-    /// Whether this bug has been put back.
+    /// Whether this bug is enabled.
     pub const fn has(_bug: Bug) -> bool {
         false
     }

@@ -170,7 +170,7 @@ impl Drop for Control {
     }
 }
 
-/// The clock that a shard goes by.
+/// A shard's source of time.
 #[derive(Clone, Default)]
 pub enum Clock {
     /// The time of this process.
@@ -181,7 +181,6 @@ pub enum Clock {
 }
 
 impl Clock {
-    /// What it shows, microseconds UTC.
     pub fn now(&self) -> Time {
         match self {
             Clock::Wall => wall(),
@@ -203,7 +202,7 @@ impl Clock {
             .is_some_and(|now| recorded > now.plus(TOLERANCE))
     }
 
-    /// What it shows, unless that is only an estimate.
+    /// The current time, unless it is only an estimate.
     pub fn confirmed(&self) -> Option<Time> {
         match self {
             Clock::Wall => confirmed(),

@@ -26,7 +26,6 @@ pub mod value;
 pub struct Unreadable {
     /// What was being read.
     pub what: &'static str,
-    /// Why it cannot be.
     pub why: String,
 }
 

@@ -34,19 +34,19 @@ pub use fault::Damaged;
 pub use store::Store;
 pub use waiting::{Note, Receipts, RunKey, Waiting};
 
-/// How long history is kept. For the index of receipts, the limit that is reached first counts.
+/// Retention limits. The receipt index is bounded by both age and size.
 #[derive(Clone, Copy, Debug)]
 pub struct Keep {
-    /// The dedup window.
+    /// The deduplication window.
     pub window: Span,
-    /// Bytes on disk of all shards together.
+    /// The maximum size of the receipt index on disk, for all shards together.
     pub bytes: u64,
-    /// How long the history of a customer is kept of whom nothing is active; `None`: forever.
+    /// How long an idle customer's history is kept; `None` keeps it forever.
     pub ended: Option<Span>,
 }
 
 impl Keep {
-    /// The days of which receipts are kept now; tomorrow is among them, for clocks that are a little ahead.
+    /// The days whose receipts are kept. Tomorrow is included, to allow for clock skew.
     pub fn days(&self, now: Time) -> std::ops::RangeInclusive<u32> {
         let window = u32::try_from(self.window.0 / DAY.0).unwrap_or(u32::MAX);
         let today = day_of(now);
@@ -54,7 +54,7 @@ impl Keep {
     }
 }
 
-/// The number of a day, from the epoch on.
+/// The number of days since the Unix epoch.
 pub fn day_of(at: Time) -> u32 {
     u32::try_from(at.0 / DAY.0).unwrap_or(0)
 }
@@ -66,13 +66,13 @@ const DAY: Span = Span::from_seconds(86_400);
 pub struct Record {
     /// The log index of its entry.
     pub index: u64,
-    /// Its place in the entry.
+    /// The decision's position within the log entry.
     pub sub: u32,
     /// The encoded `stored::Decision`, a slice of the entry.
     pub bytes: bytes::Bytes,
 }
 
-/// The 16 bytes by which a signal (source, id) of one customer is known: xxh3-128.
+/// The deduplication key of a customer's signal (xxh3-128).
 pub fn id_hash(customer: u64, source: &str, id: &str) -> u128 {
     let mut bytes = Vec::with_capacity(source.len() + id.len() + 12);
     bytes.extend_from_slice(&customer.to_be_bytes());
@@ -82,7 +82,7 @@ pub fn id_hash(customer: u64, source: &str, id: &str) -> u128 {
     xxhash_rust::xxh3::xxh3_128(&bytes)
 }
 
-/// The same for a command, which has no source.
+/// The deduplication key of a command, which has no source.
 pub fn command_hash(customer: u64, id: &str) -> u128 {
     id_hash(customer, "\u{0}command", id)
 }

@@ -4,30 +4,30 @@
 use sojourn_journey::time::Span;
 use std::time::Duration;
 
-/// Inputs under way in this node.
+/// The maximum number of inputs in flight per node.
 pub const IN_FLIGHT_NODE: usize = 8_192;
-/// Inputs under way in one shard.
+/// The maximum number of inputs in flight per shard.
 pub const IN_FLIGHT_SHARD: usize = 1_024;
-/// Inputs under way for one customer.
+/// The maximum number of inputs in flight per customer.
 pub const IN_FLIGHT_CUSTOMER: usize = 64;
 /// The customers that may be awake on one node. Beyond this, the least recently used are passivated. One with a
 /// single execution takes about 15 KB, of which its actor takes half. At most half of them may be newcomers.
 pub const AWAKE_CUSTOMERS: usize = 25_000;
 /// How long an actor may be idle.
 pub const IDLE: Duration = Duration::from_secs(30);
-/// Deadline of a call that names none.
+/// The default deadline of a request.
 pub const DEADLINE: Duration = Duration::from_secs(5);
 /// The longest deadline that is honoured.
 pub const DEADLINE_MAX: Duration = Duration::from_secs(60);
-/// Bytes of one decision, all its parts together; an entry may have 16 MiB.
+/// The maximum size of a decision, with all of its parts. A log entry can hold 16 MiB.
 pub const DECISION_BYTES: usize = 8 << 20;
-/// Bytes of a webhook's answer that are read.
+/// The maximum number of bytes read from a webhook's response.
 pub const WEBHOOK_ANSWER_BYTES: usize = 64 << 10;
 /// The maximum size of a response that decides an action's success or result.
 pub const RESPONSE_BYTES: usize = 1 << 20;
-/// History that may wait for a checkpoint in one shard; beyond, no signal is admitted.
+/// A shard rejects signals while it has more than this many bytes of history waiting for a checkpoint.
 pub const HISTORY_WAITING_MAX: u64 = 128 << 20;
-/// Days for which signals that moved nothing are listed.
+/// How long unmatched signals are listed.
 pub const UNMATCHED_DAYS: u32 = 30;
 /// How long event streams can read an event.
 pub const STREAM_KEPT: Span = Span::from_seconds(30 * 86_400);
@@ -35,11 +35,11 @@ pub const STREAM_KEPT: Span = Span::from_seconds(30 * 86_400);
 pub const STREAM_PAGE_BYTES: usize = 512 << 10;
 /// The newest signals that concerned no execution, kept in memory for each shard.
 pub const NO_MATCH_SAMPLE: usize = 32;
-/// Customers of one shard that may begin to leave memory at once.
+/// The maximum number of evictions that a shard starts at once.
 pub const LEAVING: usize = 64;
-/// Events in the trace of a customer. A full one loses the oldest eighth.
+/// The maximum number of events in a customer's trace. A full trace drops its oldest eighth.
 pub const TRACE_EVENTS: usize = 4_096;
-/// Types of signals that the traces of a shard tell apart.
+/// The maximum number of distinct signal types in a shard's traces.
 pub const TRACE_TYPES: usize = 4_096;
 /// A full trace drops an eighth of its signals, so only a shorter one than this is known to have them all.
 pub const WHOLE_TRACE: usize = TRACE_EVENTS - TRACE_EVENTS / 8;

@@ -54,15 +54,12 @@ const RESTART_DELAY: Duration = Duration::from_millis(250);
 
 /// One replica of a shard.
 pub struct Shard {
-    /// Its number.
     pub number: u16,
-    /// Its machine.
     pub machine: Arc<ShardMachine>,
     /// Its Raft group.
     pub group: Group,
     /// The awake customers.
     pub customers: Arc<ActiveCustomers>,
-    /// What its actors need.
     pub context: Arc<ShardContext>,
     /// Its open calls and tasks, while this node owns it.
     pub work: Arc<WorkBoard>,
@@ -91,32 +88,30 @@ impl Replica for Shard {
     }
 }
 
-/// What a shard is made of.
+/// The arguments of [`Shard::new`].
 pub struct Parts {
-    /// Its machine.
     pub machine: Arc<ShardMachine>,
     /// Its Raft group.
     pub group: Group,
     /// The awake customers.
     pub customers: Arc<ActiveCustomers>,
-    /// The catalog: the newest view of it here.
+    /// This node's newest view of the catalog.
     pub catalog: watch::Receiver<Arc<View>>,
-    /// Where actions go.
     pub runner: Arc<dyn ActionRunner>,
     /// The root of the supervision tree.
     pub supervisor: Supervisor,
     /// How many of its customers may stay awake.
     pub awake: usize,
-    /// Whether this node may own anything now: not while its clock cannot be trusted.
+    /// Whether this node may own shards, which requires a trusted clock.
     pub may_own: watch::Receiver<bool>,
     /// The cluster's feature level.
     pub level: ClusterLevel,
-    /// How long it is waited for an entry, until what became of it counts as unknown.
+    /// How long to wait for an entry before its outcome counts as unknown.
     pub deadline: Duration,
 }
 
 impl Shard {
-    /// A replica, not yet run.
+    /// Creates a replica, which [`Shard::run`] starts.
     pub fn new(parts: Parts) -> Arc<Shard> {
         let machine = parts.machine;
         let view = parts.catalog.borrow().clone();
@@ -145,17 +140,17 @@ impl Shard {
         self.open.subscribe()
     }
 
-    /// Whether more history waits for its checkpoint than may.
+    /// Whether so much history is waiting for a checkpoint that inputs are rejected.
     pub fn history_full(&self) -> bool {
         self.machine.history_full.load(Ordering::Relaxed)
     }
 
-    /// Signals that matched nothing.
+    /// The number of signals that matched nothing.
     pub fn no_matches(&self) -> u64 {
         self.context.no_matches()
     }
 
-    /// The catalog to show things with: the one that decisions are made with here, or, where none are made, the newest.
+    /// The view for queries: the one that decisions use on the owner, and the newest one elsewhere.
     pub fn view(&self) -> Arc<View> {
         if *self.open.borrow() {
             self.context.view()
@@ -164,7 +159,7 @@ impl Shard {
         }
     }
 
-    /// Waits until decisions are made with a position of the catalog; says why not, if not in time.
+    /// Waits until decisions use the catalog at `position`. On a timeout, returns the reason.
     pub async fn await_catalog(&self, position: u64, until: Instant) -> Option<String> {
         let mut applied = self.context.decides_with();
         let reached = applied.wait_for(|at| *at >= position);
@@ -218,7 +213,7 @@ impl Shard {
                         tokio::time::sleep(RESTART_DELAY).await;
                     }
                     if *role.borrow() == (Role::Owner { term, node, epoch }) {
-                        // its actor failed, or nothing is proposed until a transfer has ended: opens again
+                        // The actor failed, or a leadership transfer is blocking proposals, so start a new leadership.
                         continue;
                     }
                 }
@@ -322,7 +317,7 @@ impl Shard {
                 }
             }
         };
-        // each is polled only when it was woken itself, which `select!` would not do
+        // Unlike `select!`, this polls only the parts that were woken.
         let mut parts: FuturesUnordered<BoxFuture<'_, ()>> = FuturesUnordered::new();
         parts.push(Box::pin(decision_loop::run(
             self.number,
@@ -352,9 +347,9 @@ impl Shard {
         actor.get_status() >= ActorStatus::Stopping
     }
 
-    /// After the last `at` of the shard, so never one that an earlier leadership used for decisions that were applied;
-    /// and after the one before it in this process, some of whose decisions may not be applied yet. Those of an earlier
-    /// process were in the log before the barrier that made this node the owner.
+    /// Returns an unused epoch. It is after the shard's last `at`, which covers applied decisions, and after this process's
+    /// previous epoch, which covers pending ones. An earlier process's decisions precede the barrier that made this node the
+    /// owner.
     fn next_epoch(&self) -> u64 {
         let last_at = self.context.state.lock().last_at.0;
         let mut last = self.last_epoch.lock();
@@ -369,11 +364,11 @@ impl Shard {
         *last
     }
 
-    /// Sees that the shard decides with the newest catalog.
+    /// Keeps the shard's decisions on the newest catalog.
     async fn follow_catalog(&self, reopened: mpsc::UnboundedSender<LetGo>) {
         let mut views = self.catalog.clone();
         loop {
-            // what is there already is read after this
+            // The current value is read afterwards, so no change is missed.
             views.mark_unchanged();
             let before = self.context.view();
             if let Err(error) = self.use_newest_catalog().await {
@@ -386,7 +381,7 @@ impl Shard {
                 continue;
             }
             for let_go in let_go(&before, &self.context.view()) {
-                // the scheduler may have ended with its leadership
+                // The scheduler may have stopped with the leadership.
                 let _ = reopened.send(let_go);
             }
             if views.changed().await.is_err() {

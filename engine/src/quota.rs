@@ -35,7 +35,6 @@ pub enum Daily {
 pub struct Allowance {
     name: String,
     zone: TimeZone,
-    /// The quotas.
     pub quotas: v1::Quotas,
     /// Whether the workspace has been deleted. Nothing in it runs until it is restored.
     pub closed: bool,

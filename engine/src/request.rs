@@ -21,23 +21,20 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tokio::time::Instant;
 
-/// One input for one customer, and where its answer goes.
+/// An input for one customer, and the destination of its reply.
 pub struct Request {
-    /// The customer.
     pub customer: CustomerKey,
-    /// What is asked.
     pub input: Arc<Input>,
-    /// Who is to be answered.
     pub responder: Responder,
-    /// Held until the answer is given.
+    /// Held until the reply is sent.
     pub permit: Option<Permit>,
-    /// It was decided on, and may be proposed: who drops it from then on does not know what became of it.
+    /// Whether a decision may have been proposed. If so, dropping the request reports an unknown outcome.
     pub decided: bool,
 }
 
 impl Drop for Request {
     fn drop(&mut self) {
-        // the actor that had it stopped before it decided; one that panicked would do so again
+        // An undecided request can be retried, unless it caused a panic that would recur.
         let nothing_done = !self.decided && !std::thread::panicking();
         if nothing_done && self.responder.to.is_some() && !self.go_back() {
             self.responder.give_once(Reply::NotOwner);
@@ -45,12 +42,10 @@ impl Drop for Request {
     }
 }
 
-/// Which customer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CustomerKey {
     /// See [`sojourn_journey::identifier::customer_hash`].
     pub hash: u64,
-    /// The workspace.
     pub workspace: Arc<str>,
     /// The customer key.
     pub key: Identifier,
@@ -63,7 +58,6 @@ impl std::hash::Hash for CustomerKey {
 }
 
 impl CustomerKey {
-    /// The key of a customer.
     pub fn new(workspace: &str, key: Identifier) -> CustomerKey {
         CustomerKey {
             hash: sojourn_journey::identifier::customer_hash(workspace, &key),
@@ -83,56 +77,48 @@ impl CustomerKey {
 /// A request to a customer, in the form in which it is routed and recorded.
 #[derive(Clone, Debug)]
 pub enum Input {
-    /// A signal: as the rules see it, and as it was sent.
     Signal {
-        /// For the rules.
+        /// The parsed form, which the rules use.
         signal: Box<Signal>,
-        /// For the record.
+        /// The form that is recorded.
         sent: Box<v1::Signal>,
-        /// Hash of its content.
+        /// A hash of the content.
         content: u64,
         /// Set by the receiving node if the workspace links the signal's identifiers.
         routing: Option<Box<Routing>>,
     },
     /// A request of the merge protocol.
     Link(Box<Step>),
-    /// A command of an operator.
+    /// An operator's command.
     Command {
-        /// The execution; run 0: the latest of this journey and instance.
+        /// Run 0 means the latest run of this journey and instance.
         execution: ExecutionKey,
-        /// The command.
         command: Box<Command>,
-        /// Hash of its content.
+        /// A hash of the content.
         content: u64,
     },
     /// A timer came due.
     Timer {
-        /// The execution.
         execution: ExecutionKey,
         /// The timer's visit.
         visit: u32,
-        /// Its place.
+        /// The timer's location in the journey's definition.
         place: String,
-        /// Its round.
         round: u32,
     },
     /// An attempt at an action ended.
     ActionResult {
-        /// The execution.
         execution: ExecutionKey,
         /// The action's number.
         action: u64,
-        /// Which attempt.
         attempt: u32,
-        /// How it ended.
         result: AttemptResult,
     },
-    /// A hold has ended: what waits is taken, one at a time.
+    /// Processes the next queued input after a hold has ended.
     Release {
-        /// The execution.
         execution: ExecutionKey,
     },
-    /// Nothing of theirs has been active for long: they may leave memory; if they have, their history may expire.
+    /// Evicts a customer who has long been idle, or expires the history of one who is already evicted.
     Evict,
     /// Brings a record that a wrong clock left in the future back to the present.
     RepairTime,
@@ -145,10 +131,10 @@ pub enum Input {
 }
 
 impl Input {
-    /// A signal, checked, and whose it is.
+    /// Validates a signal, and returns it with its customer's key.
     ///
     /// # Errors
-    /// The fields that are wrong.
+    /// Lists the invalid fields.
     pub fn signal(
         workspace: &str,
         signal: v1::Signal,
@@ -226,7 +212,7 @@ impl Input {
         })
     }
 
-    /// A caller outside waits for the answer, and takes it as what is true now.
+    /// Whether an external caller is waiting for the reply, which must therefore not be stale.
     pub fn is_from_outside(&self) -> bool {
         match self {
             Input::Signal { .. } | Input::Command { .. } => true,
@@ -250,7 +236,7 @@ impl Input {
         }
     }
 
-    /// Hash of the content, by which a repeated id with other content is recognised.
+    /// A hash of the content, which detects an ID that is reused for different content.
     pub fn content(&self) -> u64 {
         match self {
             Input::Signal { content, .. } | Input::Command { content, .. } => *content,
@@ -267,27 +253,26 @@ impl Input {
     }
 }
 
-/// The answer to a request.
 #[derive(Clone, Debug)]
 pub enum Reply {
-    /// Applied: what became of it.
+    /// The input was processed.
     Receipt(v1::Receipt),
-    /// A command that cannot be done, with the reason.
+    /// The command was refused, for this reason.
     Refused(String),
     /// No such execution.
     NotFound(String),
-    /// This node does not own the shard; known not to have been proposed.
+    /// This node does not own the shard, and nothing was proposed.
     NotOwner,
-    /// It may or may not be applied.
+    /// The input may or may not be applied.
     Unknown(String),
-    /// Too much is under way.
+    /// Too many requests are in flight.
     Overloaded {
-        /// A word for programs.
+        /// A machine-readable code.
         cause: &'static str,
         /// When to try again.
         retry_after: Duration,
     },
-    /// Our bug; says where.
+    /// A bug in Sojourn, with its location.
     Internal(String),
     /// The error that another node answered instead of a receipt, unchanged.
     Error(v1::ItemError),
@@ -313,32 +298,29 @@ impl Reply {
     }
 }
 
-/// A request that was not taken: known not to be proposed.
+/// A rejected request, for which nothing was proposed.
 pub struct Undelivered {
-    /// The customer.
     pub customer: CustomerKey,
-    /// What was asked.
     pub input: Arc<Input>,
-    /// Who is to be answered.
     pub responder: Responder,
-    /// Why it was not taken.
+    /// The reason for the rejection.
     pub reply: Reply,
 }
 
-/// Takes requests back that turn out not to be proposed, though they were taken: their shard has another owner now.
+/// Reroutes requests that were accepted, but not proposed before their shard changed owner.
 pub trait TakeBack: Send + Sync {
-    /// The request, and what it was handed over with.
+    /// `number` and `until` are the values that the request was submitted with.
     fn take_back(&self, request: Undelivered, number: u64, until: Instant);
 }
 
-/// To whom a request goes back.
+/// Where to return a request if its shard changes owner.
 #[derive(Clone)]
 pub struct Back {
-    /// What takes it. Not kept alive by it: what waits in a node that has stopped would keep the node's files open.
+    /// Weak, because a waiting request would otherwise keep a stopped node's files open.
     pub to: Weak<dyn TakeBack>,
-    /// Its place in the order of arrival at the API.
+    /// The request's position in the order of arrival at the API.
     pub number: u64,
-    /// Until when it can wait for an owner.
+    /// The deadline for finding an owner.
     pub until: Instant,
 }
 
@@ -351,7 +333,6 @@ pub struct Receipted<'a> {
     pub signal: &'a Signal,
     /// The signal as it was sent.
     pub sent: &'a v1::Signal,
-    /// Its receipt.
     pub receipt: &'a v1::Receipt,
     /// The encoded decision, if [`crate::shard::receipt::with_signal`] returns `sent` (without `exact_time`) and `receipt` for it.
     pub record: Option<&'a [u8]>,
@@ -360,11 +341,10 @@ pub struct Receipted<'a> {
 /// Learns of each signal that is about to get its receipt from this node. It runs while entries are applied, so it must
 /// be quick.
 pub trait ReceiptObserver: Send + Sync {
-    /// Takes a signal with its receipt.
     fn observe(&self, receipted: Receipted<'_>);
 }
 
-/// Where an answer goes. One that is dropped unanswered (an actor stopped) answers *unknown* by itself.
+/// The destination of a reply. If it is dropped without one, as when an actor stops, it reports an unknown outcome.
 pub struct Responder {
     to: Option<Recipient>,
     back: Option<Back>,
@@ -378,7 +358,7 @@ pub struct Responder {
 enum Recipient {
     Once(oneshot::Sender<Reply>),
     Callback(Box<dyn FnOnce(Reply) + Send + Sync>),
-    /// The place is let go with the answer.
+    /// Replying frees the signal's slot in the stream's window.
     Stream(
         u64,
         mpsc::UnboundedSender<(u64, Reply)>,
@@ -387,15 +367,15 @@ enum Recipient {
 }
 
 impl Responder {
-    /// To one who waits. The decision is attributed to the audited operation that the current task is handling.
+    /// Replies to a waiting caller. The decision is attributed to the audited operation that the current task is handling.
     pub fn once(tx: oneshot::Sender<Reply>) -> Responder {
         let mut responder = Responder::to(Recipient::Once(tx));
         responder.operation = crate::audit::current();
         responder
     }
 
-    /// To a function. It may run while entries are applied or customers are locked, so it must be quick and must not
-    /// submit a request itself.
+    /// Replies by calling a function. It may run while entries are applied or customers are locked, so it must be quick and
+    /// must not submit a request itself.
     pub fn callback(take: impl FnOnce(Reply) + Send + Sync + 'static) -> Responder {
         Responder::to(Recipient::Callback(Box::new(take)))
     }
@@ -410,7 +390,7 @@ impl Responder {
         }
     }
 
-    /// To a stream, under the client's number; `place` is the room that the signal takes in the stream's window.
+    /// Replies on a stream, with the client's sequence number. `place` is the signal's slot in the stream's window.
     pub fn stream(
         number: u64,
         tx: mpsc::UnboundedSender<(u64, Reply)>,
@@ -419,7 +399,7 @@ impl Responder {
         Responder::to(Recipient::Stream(number, tx, place))
     }
 
-    /// To no caller.
+    /// Discards the reply.
     pub fn none() -> Responder {
         Responder {
             to: None,
@@ -430,7 +410,7 @@ impl Responder {
         }
     }
 
-    /// The same, for a request that goes back instead of being answered that there is another owner.
+    /// Has the request rerouted instead of rejected if the shard's owner changes.
     pub fn returning(mut self, back: Option<Back>) -> Responder {
         self.back = back;
         self
@@ -447,24 +427,24 @@ impl Responder {
         self.observer = None;
     }
 
-    /// Whether it is one of several that wait for their turn rather than be refused.
+    /// Whether the request should wait for capacity instead of being rejected.
     pub fn waits_its_turn(&self) -> bool {
         matches!(self.to, Some(Recipient::Stream(..)))
     }
 
-    /// Answers nothing: another responder does.
+    /// Drops this responder without a reply, because another one will send it.
     pub fn withdraw(mut self) {
         self.to = None;
     }
 
-    /// Gives an answer to a request that was not taken.
+    /// Replies to a request that was not accepted.
     pub fn give(mut self, reply: Reply) {
         self.give_once(reply);
     }
 
     fn give_once(&mut self, reply: Reply) {
         match self.to.take() {
-            // the caller may be gone
+            // The caller may have given up.
             Some(Recipient::Once(tx)) => drop(tx.send(reply)),
             Some(Recipient::Callback(take)) => take(reply),
             Some(Recipient::Stream(number, tx, _place)) => drop(tx.send((number, reply))),
@@ -483,7 +463,7 @@ impl Drop for Responder {
 }
 
 impl Request {
-    /// Gives the answer and lets the permit go.
+    /// Sends the reply and releases the permit.
     pub fn reply(self, reply: Reply) {
         self.reply_with_record(reply, None);
     }
@@ -506,7 +486,7 @@ impl Request {
         }
     }
 
-    /// Goes back to where it can wait for an owner; says whether there is such a place.
+    /// Returns the request to the queue in which it can wait for an owner. Returns false if it has none.
     fn go_back(&mut self) -> bool {
         let Some(Back { to, number, until }) = self.responder.back.take() else {
             return false;
@@ -514,7 +494,7 @@ impl Request {
         let Some(to) = to.upgrade() else {
             return false;
         };
-        // while it is held, nothing of the customer overtakes what was left behind: so not let go before it waits elsewhere
+        // Keep the permit until the request is requeued, so that the customer's later requests cannot overtake it.
         let permit = self.permit.take();
         let request = Undelivered {
             customer: self.customer.clone(),
@@ -527,7 +507,6 @@ impl Request {
         true
     }
 
-    /// Hash of the content.
     pub fn content(&self) -> u64 {
         self.input.content()
     }

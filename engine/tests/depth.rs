@@ -1,4 +1,4 @@
-//! Whatever the rules take in can be written and read again: values as deep as they allow, in everything that is stored.
+//! Values at the maximum nesting depth survive a round trip through every stored form.
 
 use sojourn_engine::shard::customer::{CustomerState, DecisionId, pack, unpack};
 use sojourn_engine::shard::decision::{Decision, DecisionPart, id_hash_of};
@@ -80,7 +80,7 @@ fn named(value: &Value) -> BTreeMap<String, Value> {
     BTreeMap::from([("x".to_owned(), value.clone())])
 }
 
-/// What the rules make of one value, as a fact, a variable, a kept value and an attribute.
+/// The result of using one value as a fact, a variable, a kept value and an attribute.
 struct Made {
     customer: Customer,
     change: CustomerChange,
@@ -114,7 +114,7 @@ fn make(journey: &Compiled, value: &Value) -> Made {
 }
 
 impl Made {
-    /// The decision of it all, written and read again.
+    /// The decision, after encoding and decoding it.
     fn decided(&self) -> Decision {
         let hash = customer_hash("default", &key());
         let cause = stored::cause::Cause::Signal(v1::Signal {
@@ -159,7 +159,7 @@ impl Made {
         Decision::decode(&decision.encode()).expect("a decision can be read again")
     }
 
-    /// The customer with its execution, packed and unpacked, is what it was.
+    /// Checks that packing and unpacking preserves the customer and the execution.
     fn packs(self) {
         let mut state = CustomerState::new("default".to_owned(), self.customer, 1);
         state.executions.push(Arc::new(self.state));
@@ -212,11 +212,11 @@ fn one_level_more_is_taken_nowhere() {
     }
 }
 
-/// A signal that waits keeps its data as JSON: that may nest deeper than what the rules take in.
+/// A queued signal keeps its data as JSON, which may be nested more deeply than the rules' values.
 #[test]
 fn the_data_of_a_signal_that_waits_may_be_deeper() {
     let mut made = make(&journey(), &Value::Int(1));
-    // with the object around it, the most that is read
+    // The enclosing object brings this to the maximum depth.
     let data = named(&maps(MAX_JSON_DEPTH - 1));
     let waits = Event {
         number: made.state.next,

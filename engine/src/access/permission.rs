@@ -96,14 +96,11 @@ impl FromStr for Permission {
     }
 }
 
-/// A set of permissions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Permissions(u64);
 
 impl Permissions {
-    /// The empty set.
     pub const NONE: Permissions = Permissions(0);
-    /// Every permission.
     pub const ALL: Permissions = Permissions::of(Permission::ALL);
     /// The permissions that concern the cluster rather than a workspace.
     pub const CLUSTER: Permissions = Permissions::of(&[
@@ -114,7 +111,6 @@ impl Permissions {
         Permission::MetricsRead,
     ]);
 
-    /// The set of these permissions.
     pub const fn of(permissions: &[Permission]) -> Permissions {
         let (mut bits, mut i) = (0, 0);
         while i < permissions.len() {
@@ -147,12 +143,10 @@ impl Permissions {
         }
     }
 
-    /// Whether the set has this permission.
     pub const fn contains(self, permission: Permission) -> bool {
         self.0 & (1 << permission as u32) != 0
     }
 
-    /// Whether the set is empty.
     pub const fn is_empty(self) -> bool {
         self.0 == 0
     }
@@ -168,7 +162,6 @@ impl Permissions {
         all.filter(move |permission| self.contains(*permission))
     }
 
-    /// The members' names.
     pub fn names(self) -> Vec<String> {
         self.iter().map(|one| one.name().to_owned()).collect()
     }

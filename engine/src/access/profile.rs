@@ -14,7 +14,6 @@ pub struct BuiltIn {
     pub name: &'static str,
     /// Who it is for.
     pub description: &'static str,
-    /// What it allows.
     pub permissions: Permissions,
 }
 

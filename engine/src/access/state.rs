@@ -11,9 +11,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use subtle::ConstantTimeEq;
 
-/// The most names of deleted principals that are kept. The oldest make room, service accounts before people.
+/// The maximum number of deleted principals' names to keep. The oldest are dropped first, service accounts before people.
 const FORMER_NAMES: usize = 100_000;
-/// The most departures that are kept. The oldest make room.
+/// The maximum number of departures to keep. The oldest are dropped first.
 const DEPARTURES: usize = 100_000;
 
 /// Principals, their credentials and custom profiles. Times are microseconds since 1970.
@@ -111,7 +111,6 @@ impl AccessState {
         self.credentials.get(id)
     }
 
-    /// All credentials.
     pub fn credentials(&self) -> impl ExactSizeIterator<Item = &Arc<Credential>> {
         self.credentials.values()
     }
@@ -156,7 +155,7 @@ impl AccessState {
             .or_else(|| custom(EVERYWHERE))
     }
 
-    /// The permissions that a grant gives in its place.
+    /// The permissions that a grant gives within its scope.
     pub fn granted(&self, grant: &Grant) -> Permissions {
         let permissions = if grant.profile == EXTERNAL {
             Permissions::from_names(&grant.permissions) & ADMIN
@@ -314,7 +313,6 @@ impl AccessState {
         })
     }
 
-    /// Reads the stored form.
     pub fn from_stored(stored: Option<stored::Access>) -> AccessState {
         let stored = stored.unwrap_or_default();
         let mut state = AccessState {

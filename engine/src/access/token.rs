@@ -56,7 +56,6 @@ impl CredentialId {
         valid.then_some(CredentialId(bytes))
     }
 
-    /// The ID as text.
     pub fn as_str(&self) -> &str {
         // `new` accepts only ASCII.
         std::str::from_utf8(&self.0).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! One attempt at one action, whatever its kind. The result goes back as an input; what it means is decided there.
+//! Makes one attempt at an action of any kind. The execution receives the result as an input, and decides what follows.
 
 use super::backoff::Backoff;
 use super::contact::Contacts;
@@ -36,12 +36,9 @@ use tokio::sync::{Semaphore, watch};
 /// Precedes the new address in the result of an email whose recipient changed while it waited.
 pub(crate) const READDRESSED: &str = "; sent to ";
 
-/// An attempt to be made.
 #[derive(Clone)]
 pub struct Attempt {
-    /// The customer.
     pub customer: CustomerKey,
-    /// The execution.
     pub key: ExecutionKey,
     /// Where the execution began, if it was adopted in a merge.
     pub origin: Option<Box<Origin>>,
@@ -49,11 +46,10 @@ pub struct Attempt {
     pub number: u64,
     /// The number in the action's idempotency key.
     pub id: u64,
-    /// Which attempt, from 1.
+    /// The attempt's number, starting at 1.
     pub attempt: u32,
-    /// Which attempt since it was owed, or retried by hand, from 1: what limits and back-off count.
+    /// The attempt's number since the action was created or manually retried, starting at 1. Limits and backoff use this.
     pub in_row: u32,
-    /// The action.
     pub action: Action,
     /// Its priority at the relay or endpoint.
     pub priority: Priority,
@@ -61,18 +57,15 @@ pub struct Attempt {
     pub shard: Option<Arc<ShardContext>>,
 }
 
-/// What is known of whom an action is for.
+/// The state of an action's customer and execution.
 pub struct CustomerSnapshot {
-    /// The customer.
     pub customer: Arc<Customer>,
-    /// The execution.
     pub execution: Arc<Execution>,
     /// Whether the customer is being merged into another.
     pub is_frozen: bool,
 }
 
 impl Attempt {
-    /// The action that it attempts.
     pub(super) fn action_id(&self) -> ActionId {
         (self.customer.clone(), self.key.clone(), self.number)
     }
@@ -102,7 +95,7 @@ impl Attempt {
         shard.is_some_and(|shard| shard.view().sending.is_paused(&self.customer.workspace))
     }
 
-    /// What is known now of whom it is for.
+    /// The current state of the attempt's customer and execution.
     pub fn snapshot(&self) -> Option<CustomerSnapshot> {
         let (who, key) = (&self.customer, &self.key);
         let state = self.shard.as_ref()?.state.lock();
@@ -155,7 +148,6 @@ impl Attempt {
         ))
     }
 
-    /// The ID of the execution.
     pub fn execution(&self) -> ExecutionId {
         self.customer
             .execution_id(&self.key, self.origin.as_deref())
@@ -205,15 +197,15 @@ pub trait ActionRunner: Remote {
         None
     }
 
-    /// The turns in which the shards of this node fire timers; `None`: all at once.
+    /// Limits how many of this node's shards fire timers at once; `None` for no limit.
     fn turns(&self) -> Option<Arc<Semaphore>> {
         None
     }
 
-    /// There are calls on the board of a shard that were not there before.
+    /// Announces that a shard has new calls for workers.
     fn offered(&self) {}
 
-    /// Makes an attempt. `place`: in the queue of its endpoint; none where there is no such endpoint.
+    /// Makes an attempt. The ticket is its position in the endpoint's queue, or `None` if there is no such endpoint.
     fn make<'a>(
         &'a self,
         attempt: &'a Attempt,
@@ -221,23 +213,20 @@ pub trait ActionRunner: Remote {
     ) -> BoxFuture<'a, AttemptResult>;
 }
 
-/// Where the actions of a node go.
+/// The node-wide services that actions use.
 pub struct ActionContext {
-    /// Endpoints of the catalog.
     pub endpoints: Arc<Endpoints>,
-    /// The relays that take email.
     pub relays: email::Relays,
-    /// Answers for the cluster in the check before sending.
+    /// Provides up-to-date cluster state for the check before sending.
     pub authority: Arc<dyn Authority>,
-    /// What takes signals.
     pub signals: Arc<dyn SignalSender>,
     /// See [`super::scheduler::turns`].
     pub turns: Arc<Semaphore>,
-    /// What customers are being sent, for caps.
+    /// The messages in flight, for frequency caps.
     pub contacts: Contacts,
     /// The templates and layouts that have been parsed.
     pub parsed_templates: email::template::Cache,
-    /// How often there were new calls for workers.
+    /// Incremented whenever there are new calls for workers.
     pub offered: watch::Sender<u64>,
 }
 
@@ -324,7 +313,7 @@ impl ActionRunner for ActionContext {
     }
 }
 
-/// Makes an attempt, by the kind of its action.
+/// Dispatches an attempt on its action's kind.
 async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>) -> AttemptResult {
     let is_email = attempt.action.kind.goes_to(Destination::Relay);
     let readdressed = is_email.then(|| gate::readdressed(context, attempt).map(Box::new));
@@ -362,14 +351,14 @@ async fn act(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
         ActionKind::Log => log::run(attempt),
         ActionKind::Email => email::run(context, attempt, || context.relays.real()).await,
         ActionKind::Signal => signal::run(context, attempt).await,
-        // they are not attempted, see `ActionKind::is_work`
+        // Workers and people carry these out; see `ActionKind::is_work`.
         ActionKind::Task | ActionKind::Call => AttemptResult::Skipped {
             reason: "not connected".into(),
         },
     }
 }
 
-/// A failed attempt: when the next is due, or that none follows. `rest`: how long the other side asked to be left alone.
+/// Schedules a retry after a failed attempt, or gives up. `rest` is the delay that the receiver asked for.
 pub(super) fn retry(
     attempt: &Attempt,
     error: String,
@@ -380,7 +369,7 @@ pub(super) fn retry(
     retry_after(attempt.in_row, error, backoff, pause.max(rest))
 }
 
-/// The same with a pause that was chosen. `in_row`: which attempt it was, of those that count.
+/// Like [`retry`], with an explicit delay. `in_row` is the attempt's number among those that count towards the limit.
 pub fn retry_after(
     in_row: u32,
     error: String,
@@ -396,7 +385,8 @@ pub fn retry_after(
     }
 }
 
-/// The other side cannot now, and reported so: that uses up no attempt. `away`: for how long it has been failing.
+/// Defers an action whose receiver reports that it is unavailable, without using up an attempt. `away` is the length of the
+/// outage so far.
 pub(super) fn defer(
     attempt: &Attempt,
     error: String,

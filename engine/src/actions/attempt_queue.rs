@@ -13,15 +13,15 @@ use std::sync::Arc;
 
 /// The most attempts that a queue runs at once. An outgoing attempt counts until its result is committed.
 pub const RUNNING: usize = 16;
-/// Attempts that wait in one queue with what they will send (at most 64 KiB each); beyond, customers do, eight bytes each.
+/// The maximum number of queued attempts that keep their content (up to 64 KiB each). Beyond that, only the customer's
+/// 8-byte hash is queued.
 pub const WAITING: usize = 1_024;
 
 /// The priority, the workspace, and the kind with the endpoint.
 pub type QueueKey = (Priority, Arc<str>, String);
 
-/// The queue of an action.
 pub fn queue_of(who: &CustomerKey, action: &Action, priority: Priority) -> QueueKey {
-    // where `to` is a person, all of them have one queue
+    // Actions that are addressed to people share one queue.
     let to = if action.kind.has_endpoint() {
         action.to.as_str()
     } else {
@@ -31,14 +31,13 @@ pub fn queue_of(who: &CustomerKey, action: &Action, priority: Priority) -> Queue
     (priority, who.workspace.clone(), endpoint)
 }
 
-/// What becomes of an attempt that is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Entered {
-    /// It begins.
+    /// The attempt starts now.
     Begins,
-    /// It waits: it is to be given to [`AttemptQueues::wait`].
+    /// The caller must pass the attempt to [`AttemptQueues::wait`].
     Waits,
-    /// Its customer is remembered, and comes out of [`AttemptQueues::next`].
+    /// Only the customer is queued, and [`AttemptQueues::next`] returns them later.
     Parked,
 }
 
@@ -46,9 +45,9 @@ pub enum Entered {
 #[derive(Default)]
 pub struct AttemptQueues {
     queues: HashMap<QueueKey, AttemptQueue>,
-    /// Those in which customers are parked.
+    /// The queues that have parked customers.
     parking: BTreeSet<QueueKey>,
-    /// The one whose parked customers are looked at: they go before all others.
+    /// The queue that is being refilled from its parked customers, who go ahead of new arrivals.
     filling: Option<QueueKey>,
 }
 
@@ -71,7 +70,7 @@ impl AttemptQueue {
 }
 
 impl AttemptQueues {
-    /// An attempt of the customer of a hash is due. `behind` counts it while it is parked.
+    /// Decides whether a due attempt starts, waits or is parked. `behind` counts it while it is parked.
     pub fn enter(
         &mut self,
         key: &QueueKey,
@@ -94,13 +93,13 @@ impl AttemptQueues {
         Entered::Begins
     }
 
-    /// Takes an attempt that waits; `behind` counts it meanwhile.
+    /// Queues an attempt. `behind` counts it while it waits.
     pub fn wait(&mut self, key: &QueueKey, attempt: Attempt, behind: Option<Behind>) {
         let queue = self.queues.entry(key.clone()).or_default();
         queue.waiting.push_back((attempt, behind));
     }
 
-    /// An attempt has ended; gives the one that begins in its place.
+    /// Frees a finished attempt's slot, and returns the attempt that takes it.
     pub fn ended(&mut self, key: &QueueKey) -> Option<Attempt> {
         let queue = self.queues.get_mut(key)?;
         if let Some((next, _)) = queue.waiting.pop_front() {
@@ -116,8 +115,8 @@ impl AttemptQueues {
         self.parking.iter().cloned().collect()
     }
 
-    /// The customer who has been parked longest in a queue, when there is room in it: what it owes there goes before
-    /// all others, until this returns `None`.
+    /// Returns the customer who has been parked longest, if the queue has room. Their attempts go ahead of all others until
+    /// this returns `None`.
     pub fn next(&mut self, key: &QueueKey) -> Option<u64> {
         let queue = self.queues.get_mut(key).filter(|q| q.has_room());
         if let Some(queue) = queue
@@ -185,7 +184,7 @@ mod tests {
         (Priority::Normal, "default".into(), "webhook hook".into())
     }
 
-    /// An attempt is due; gives its hash when it begins.
+    /// Submits an attempt, and returns its hash if it starts.
     fn due(queues: &mut AttemptQueues, hash: u64) -> Option<u64> {
         match queues.enter(&queue(), hash, || None) {
             Entered::Begins => return Some(hash),
@@ -201,14 +200,14 @@ mod tests {
         let many = (RUNNING + WAITING + 500) as u64;
         let mut begun: VecDeque<u64> = (0..many).filter_map(|n| due(&mut queues, n)).collect();
         assert_eq!(begun.len(), RUNNING);
-        // who is parked and looked at again meanwhile keeps its place
+        // A parked customer keeps their position when they are examined again.
         assert_eq!(due(&mut queues, many - 1), None);
         let (mut order, mut late) = (Vec::new(), false);
         while let Some(hash) = begun.pop_front() {
             order.push(hash);
             begun.extend(queues.ended(&queue()).map(|a| a.customer.hash));
             if order.len() == 10 {
-                // one that comes when there is room does not go before those who are parked
+                // A new arrival does not overtake parked customers, even if there is room.
                 late = due(&mut queues, many).is_none();
             }
             for key in queues.crowded() {

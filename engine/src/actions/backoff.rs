@@ -1,17 +1,17 @@
-//! How often an endpoint is tried, and how long the pauses are.
+//! The number of attempts at an action, and the delays between them.
 
 use super::endpoint_limiter::or;
 use rand::RngExt;
 use sojourn_proto::v1;
 use std::time::Duration;
 
-/// The first pause before another attempt, in milliseconds, of an endpoint that names none.
+/// The default delay before the first retry.
 pub const FIRST_MS: u32 = 1_000;
-/// The longest pause of an endpoint that names neither it nor a number of attempts.
+/// The default maximum delay, if the endpoint does not limit the number of attempts.
 const MAX_MS: u32 = 3_600_000;
-/// The longest pause of an endpoint that names a number of attempts only.
+/// The default maximum delay, if the endpoint limits the number of attempts.
 const MAX_MS_COUNTED: u32 = 600_000;
-/// How long attempts go on where their number is not given.
+/// How long retries continue if their number is not configured.
 pub const LASTS: Duration = Duration::from_secs(3 * 86_400);
 /// After this many attempts within the three days, delays are at least [`SLOWLY`], because each attempt adds an entry to
 /// the log and the timeline.
@@ -19,14 +19,14 @@ const QUICKLY: u32 = 500;
 /// Ten minutes.
 const SLOWLY: Duration = Duration::from_secs(600);
 
-/// The attempts at one action: pauses that double, each up to a quarter shorter by chance, so that those who failed
-/// together do not come back together.
+/// Exponential backoff. Jitter shortens each delay by up to a quarter, so that actions that failed together do not retry
+/// together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Backoff {
     first_ms: u64,
     max_ms: u64,
     attempts: u32,
-    /// The number of attempts was not given: it fills three days.
+    /// Whether retries continue for three days, because their number is not configured.
     lasts: bool,
 }
 
@@ -41,7 +41,7 @@ impl Backoff {
         }
     }
 
-    /// That of an endpoint. Without a number of attempts there are as many as fill three days.
+    /// An endpoint's policy. Without a configured number of attempts, retries continue for three days.
     pub fn of(endpoint: &v1::Endpoint) -> Backoff {
         let first = or(endpoint.backoff_first_ms, FIRST_MS);
         if endpoint.attempts > 0 {
@@ -61,7 +61,7 @@ impl Backoff {
         backoff
     }
 
-    /// Whether none follows the `n`th attempt.
+    /// Whether the `n`th attempt is the last.
     pub fn is_last(&self, n: u32) -> bool {
         n >= self.attempts
     }
@@ -77,13 +77,13 @@ impl Backoff {
         }
     }
 
-    /// The pause after the `n`th attempt, from 1. `away`: for how long the endpoint has been failing; the pause may be as
-    /// long again, where attempts are not counted.
+    /// The delay after the `n`th attempt, counted from 1. `away` is the length of the outage so far, which raises the delay
+    /// for failures that use up no attempt.
     pub fn pause(&self, n: u32, away: Duration) -> Duration {
         let longest = self.longest(n);
         let longest = longest.max(away.min(Duration::from_millis(self.max_ms)));
         let micros = u64::try_from(longest.as_micros()).unwrap_or(u64::MAX);
-        // the time chosen is recorded with the attempt: nobody has to draw it again
+        // The delay is recorded with the attempt, so it need not be reproducible.
         #[allow(clippy::disallowed_methods)]
         let chosen = rand::rng().random_range(micros / 4 * 3..=micros);
         Duration::from_micros(chosen)
@@ -145,7 +145,7 @@ mod tests {
                 );
             }
         }
-        // where attempts are not counted, the time that has passed does it
+        // If attempts are not counted, the delay grows with the outage.
         assert!(backoff.pause(1, Duration::from_millis(100)) >= Duration::from_millis(75));
         assert!(backoff.pause(1, Duration::from_secs(9)) <= Duration::from_millis(200));
     }

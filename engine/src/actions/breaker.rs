@@ -7,7 +7,6 @@ use tokio::time::Instant;
 /// Whether an attempt may start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BreakerDecision {
-    /// Now.
     Now,
     /// At this time or later.
     At(Instant),
@@ -15,26 +14,24 @@ pub enum BreakerDecision {
     Wait,
 }
 
-/// What an attempt says of the endpoint.
+/// What an attempt revealed about the endpoint's health.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EndpointHealth {
-    /// It took it.
+    /// The endpoint accepted the request.
     Done,
-    /// It answered that it does not want this one: it lives.
+    /// The endpoint is up, but rejected this request.
     Declined,
-    /// It did not answer, or answered that it cannot now.
+    /// The endpoint did not respond, or is temporarily unavailable.
     Failing {
-        /// What went wrong.
         error: String,
-        /// How long it asked to be left alone; nothing: it did not.
+        /// The delay that the endpoint asked for, or zero.
         rest: Duration,
     },
-    /// It wants nothing any more.
+    /// The endpoint permanently refuses all requests.
     Gone {
-        /// What it answered.
         error: String,
     },
-    /// Nothing was sent: nothing was learnt.
+    /// No request was sent.
     Unsent,
 }
 
@@ -44,42 +41,40 @@ pub enum EndpointHealth {
 pub struct Breaker {
     state: State,
     failures: u32,
-    /// Those that failed in the row, as long as they are fewer than it takes.
+    /// The distinct webhooks in the current run of failures, up to the threshold.
     webhooks: BTreeSet<u64>,
     error: String,
-    /// When the first failure of the row was seen.
+    /// When the current run of failures began.
     since: Option<Instant>,
 }
 
-/// The state of a breaker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum State {
-    /// Attempts are made.
+    /// Attempts are allowed.
     #[default]
     Closed,
     /// Attempts wait.
     Open {
-        /// Until then; after it one is made for trial.
+        /// When a trial attempt is allowed.
         until: Instant,
     },
-    /// One is made for trial, the others wait.
+    /// One trial attempt is running, and the others wait.
     HalfOpen,
-    /// Attempts wait until the endpoint is put again.
+    /// Attempts wait until the endpoint is saved again.
     Disabled,
 }
 
 impl Breaker {
-    /// Its state.
     pub fn state(&self) -> State {
         self.state
     }
 
-    /// Failures in a row.
+    /// The number of consecutive failures.
     pub fn failures(&self) -> u32 {
         self.failures
     }
 
-    /// What went wrong last; empty when nothing did since the last success.
+    /// The latest error since the last success, or an empty string.
     pub fn error(&self) -> &str {
         &self.error
     }
@@ -89,7 +84,7 @@ impl Breaker {
         self.error = crate::erasure::quotes::without_quote(&self.error).to_owned();
     }
 
-    /// For how long nothing but failures has been seen.
+    /// How long the endpoint has been failing continuously.
     pub fn away(&self, now: Instant) -> Duration {
         self.since
             .map_or(Duration::ZERO, |since| now.saturating_duration_since(since))
@@ -105,7 +100,7 @@ impl Breaker {
         }
     }
 
-    /// An attempt begins, which it may; gives whether it is the trial.
+    /// Records the start of a permitted attempt, and returns whether it is the trial.
     pub fn begin(&mut self) -> bool {
         let trial = matches!(self.state, State::Open { .. });
         if trial {
@@ -114,9 +109,9 @@ impl Breaker {
         trial
     }
 
-    /// An attempt has ended. One that began before the breaker opened says nothing against the endpoint that is not
-    /// known by then, but its success counts. Nothing counts once the endpoint wants nothing any more. `webhook`: what was
-    /// attempted, the same at every attempt.
+    /// Records an attempt's result. If the attempt started before the breaker opened, its success closes the breaker, but
+    /// its failure does not restart the pause. A disabled breaker ignores all results. `webhook` identifies the action
+    /// across its attempts.
     pub fn ended(
         &mut self,
         (trial, webhook): (bool, u64),
@@ -163,7 +158,7 @@ impl Breaker {
 /// A token bucket that allows bursts of one second's worth of attempts, and at least one.
 #[derive(Clone, Debug, Default)]
 pub struct Bucket {
-    /// How many were there at that time; `None`: it is full.
+    /// The number of tokens and when it was computed; `None` if the bucket is full.
     level: Option<(f64, Instant)>,
 }
 
@@ -182,11 +177,11 @@ impl Bucket {
     /// Whether an attempt may start. `rate` is per second and must be positive.
     pub fn may(&self, rate: f64, now: Instant) -> BreakerDecision {
         let tokens = self.tokens(rate, now);
-        // what is missing by rounding alone is not waited for
+        // Allow for rounding errors.
         if tokens >= 1.0 - 1e-6 {
             return BreakerDecision::Now;
         }
-        // an hour is longer than anybody needs to look again
+        // Check again within an hour, however low the rate.
         let seconds = ((1.0 - tokens) / rate).min(3_600.0);
         BreakerDecision::At(now + Duration::from_secs_f64(seconds))
     }
@@ -198,7 +193,7 @@ impl Bucket {
         }
     }
 
-    /// One passes.
+    /// Takes one token.
     pub fn take(&mut self, rate: f64, now: Instant) {
         self.level = Some(((self.tokens(rate, now) - 1.0).max(0.0), now));
     }
@@ -249,7 +244,7 @@ mod tests {
         let until = start + PAUSE;
         assert_eq!(breaker.may(start), BreakerDecision::At(until));
         assert_eq!(breaker.error(), "refused");
-        // what was under way when it opened moves nothing
+        // A failure of an attempt that was already running does not extend the pause.
         breaker.ended(another(false), failing(), 3, PAUSE, start + PAUSE / 2);
         assert_eq!(breaker.state(), State::Open { until });
 
@@ -302,7 +297,7 @@ mod tests {
             BreakerDecision::At(after(300)),
             "the first counts"
         );
-        // of several that were under way, the longest
+        // Among concurrent attempts, the longest requested pause wins.
         breaker.ended(another(false), resting(10), 3, PAUSE, start);
         assert_eq!(breaker.may(start), BreakerDecision::At(after(300)));
         breaker.ended(another(false), resting(400), 3, PAUSE, start);
@@ -349,7 +344,7 @@ mod tests {
         assert!(breaker.begin());
     }
 
-    /// How many pass in so long when as many as may do.
+    /// How many attempts the bucket allows within `span` under constant demand.
     fn passed(rate: f64, span: Duration) -> usize {
         let start = Instant::now();
         let (mut bucket, mut now, mut count) = (Bucket::default(), start, 0);
@@ -370,7 +365,7 @@ mod tests {
 
     #[test]
     fn a_bucket_lets_a_seconds_worth_through_and_then_its_rate() {
-        // a second's worth at once, then 5 a second; one more may fall on the very end
+        // A one-second burst, then 5 per second. One more may fall exactly on the end.
         let many = passed(5.0, Duration::from_secs(10));
         assert!((55..=56).contains(&many), "{many}");
         let slow = passed(0.1, Duration::from_secs(100));
@@ -395,7 +390,7 @@ mod tests {
             bucket.take(2.0, later);
         }
         assert!(matches!(bucket.may(2.0, later), BreakerDecision::At(_)));
-        // a rate that was lowered meanwhile
+        // The rate has since been lowered.
         assert!(matches!(bucket.may(0.5, later), BreakerDecision::At(_)));
     }
 }

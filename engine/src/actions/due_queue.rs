@@ -1,17 +1,16 @@
-//! The customers of a shard by the time when something of theirs is due. What is due at once goes before everything
-//! else, in the order in which it came to be.
+//! Orders a shard's customers by due time. Those that are due immediately come first, in order of arrival.
 
 use crate::hashing::HashMap;
 use sojourn_journey::time::Time;
 use std::collections::{BTreeSet, VecDeque};
 
-/// Due at once, as [`crate::shard::customer::due`] says it.
+/// The time that [`crate::shard::customer::due`] returns for work that is due immediately.
 pub(super) const AT_ONCE: Time = Time(i64::MIN);
 
 /// Hashes of customers, each at most once.
 #[derive(Default)]
 pub struct DueQueue {
-    /// With their numbers; one whose number is not that of `numbers` is there no more.
+    /// Each entry has a sequence number, and is stale if that differs from the one in `numbers`.
     at_once: VecDeque<(u64, u64)>,
     numbers: HashMap<u64, u64>,
     counter: u64,
@@ -20,8 +19,8 @@ pub struct DueQueue {
 }
 
 impl DueQueue {
-    /// Something of a customer is due then; `None`: nothing. What was noted before counts no more, but one that is still
-    /// due at once keeps its place.
+    /// Replaces a customer's due time, or removes it with `None`. A customer who is still due immediately keeps their
+    /// position.
     pub fn note(&mut self, hash: u64, due: Option<Time>) {
         if let Some(old) = self.times.remove(&hash) {
             self.later.remove(&(old, hash));
@@ -57,7 +56,7 @@ impl DueQueue {
         self.later.first().map(|(due, _)| *due)
     }
 
-    /// The first, and when it is due.
+    /// The earliest due time, and its customer.
     pub fn first(&mut self) -> Option<(Time, u64)> {
         while let Some((hash, number)) = self.at_once.front().copied() {
             if self.numbers.get(&hash) == Some(&number) {

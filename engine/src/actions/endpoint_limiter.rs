@@ -1,7 +1,7 @@
 //! The queue of one endpoint or relay. Attempts are ordered by priority and then by arrival, and the first one waits until
 //! the concurrency, the rate and the circuit breaker let it through.
 //!
-//! It knows nothing of actions: what waits here is owed by the states, and a new owner queues it again.
+//! The queue is not stored. Its actions stay pending in their executions, so a new owner queues them again.
 
 use super::breaker::{Breaker, BreakerDecision, Bucket, EndpointHealth, State};
 use super::priority::{Lanes, Priority};
@@ -16,13 +16,13 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-/// What an endpoint has where it says nothing.
+/// The defaults for an endpoint's settings.
 pub mod defaults {
-    /// Attempts under way at once.
+    /// The maximum number of concurrent attempts.
     pub const CONCURRENCY: u32 = 16;
-    /// Failures in a row after which the breaker opens.
+    /// The number of consecutive failures that opens the breaker.
     pub const BREAKER_FAILURES: u32 = 10;
-    /// How long it stays open before a trial, milliseconds.
+    /// How long the breaker stays open before a trial.
     pub const BREAKER_PAUSE_MS: u32 = 30_000;
 }
 
@@ -49,7 +49,7 @@ struct Inner {
     throttle: Throttle,
     /// Since when attempts have been running without any of them ending.
     busy_since: Option<Instant>,
-    /// The endpoint as it was last seen: when it is put again, changed or not, what was learnt before counts no more.
+    /// The endpoint as last seen. Saving it again, even unchanged, resets what is known about its health.
     known: Option<v1::Endpoint>,
     done: u64,
     last_done: Option<Instant>,
@@ -100,13 +100,13 @@ pub struct Ticket {
 pub struct Turn {
     limiter: Arc<EndpointLimiter>,
     trial: bool,
-    /// What is attempted; of its own, unless specified.
+    /// Identifies the action to the breaker. Unique to this turn unless it is set.
     webhook: u64,
     endpoint: v1::Endpoint,
     seen: Option<EndpointHealth>,
 }
 
-/// One that waits to enter the queue, counted until dropped.
+/// Counts an attempt as waiting to enter the queue, until this is dropped.
 pub struct Behind(Arc<EndpointLimiter>);
 
 impl Drop for Behind {
@@ -133,7 +133,6 @@ impl EndpointLimiter {
         }
     }
 
-    /// Counts one that waits to enter the queue.
     pub fn behind(self: &Arc<Self>) -> Behind {
         self.behind.fetch_add(1, Ordering::Relaxed);
         Behind(self.clone())
@@ -161,7 +160,7 @@ impl EndpointLimiter {
         inner.running == 0 && inner.queue.count() == 0 && self.behind.load(Ordering::Relaxed) == 0
     }
 
-    /// Its state; `wall`: the wall clock now.
+    /// The endpoint's state for the API. `wall` is the current time.
     pub fn state(&self, endpoint: &v1::Endpoint, wall: Time) -> v1::EndpointState {
         let mut inner = self.inner.lock();
         inner.know(endpoint);
@@ -171,7 +170,7 @@ impl EndpointLimiter {
             _ if disabled.is_some() => (v1::Breaker::Open, None),
             State::Closed => (v1::Breaker::Closed, None),
             State::HalfOpen => (v1::Breaker::HalfOpen, None),
-            // open, and no time at which it is not
+            // The API shows this as open indefinitely.
             State::Disabled => (v1::Breaker::Open, None),
             State::Open { until } => {
                 let left = micros(until.saturating_duration_since(now));
@@ -203,10 +202,10 @@ impl EndpointLimiter {
 }
 
 impl Ticket {
-    /// Waits for its turn; `None`: there is no such endpoint (any more).
+    /// Waits for this ticket's turn. Returns `None` if the endpoint no longer exists.
     ///
-    /// `read` gives the endpoint as it is now, and `changed` ends when it may have changed: it is read again each
-    /// time, so that what waits for a broken endpoint goes to the fixed one.
+    /// `read` returns the current endpoint, and is called again whenever `changed` resolves, so waiting attempts use a
+    /// corrected endpoint at once.
     pub async fn turn<C>(
         self,
         read: impl Fn() -> Option<v1::Endpoint>,
@@ -216,12 +215,12 @@ impl Ticket {
         C: Future<Output = ()>,
     {
         loop {
-            // before it is read: what changes in between is not missed
+            // Subscribe before reading, so that no change is missed.
             let changed = changed();
             let endpoint = read()?;
             match self.begin(&endpoint) {
                 Ok(turn) => return Some(turn),
-                // not the first: only the queue moves it
+                // This ticket is not at the front, so wait for the queue to advance.
                 Err(None) => self.woken.notified().await,
                 Err(Some(BreakerDecision::At(at))) => tokio::select! {
                     () = self.woken.notified() => {}
@@ -236,7 +235,8 @@ impl Ticket {
         }
     }
 
-    /// Begins, when it is the first and may; otherwise what the first waits for.
+    /// Starts the turn if this ticket is at the front and the limits allow it. `Err(None)` means that it is not at the
+    /// front.
     fn begin(&self, endpoint: &v1::Endpoint) -> Result<Turn, Option<BreakerDecision>> {
         let now = Instant::now();
         let mut inner = self.limiter.inner.lock();
@@ -269,7 +269,7 @@ impl Ticket {
 impl Drop for Ticket {
     fn drop(&mut self) {
         let mut inner = self.limiter.inner.lock();
-        // one that had its turn has left already
+        // A ticket that got its turn has already left the queue.
         inner
             .queue
             .lane(self.priority)
@@ -284,17 +284,17 @@ impl Turn {
         &self.endpoint
     }
 
-    /// Says what is attempted: the same at every attempt.
+    /// Identifies the action to the breaker. Use the same value for all of its attempts.
     pub fn attempts(&mut self, webhook: u64) {
         self.webhook = webhook;
     }
 
-    /// For how long the endpoint has done nothing but fail.
+    /// How long the endpoint has been failing continuously.
     pub fn away(&self) -> Duration {
         self.limiter.inner.lock().breaker.away(Instant::now())
     }
 
-    /// The attempt has ended.
+    /// Ends the turn, and reports the result to the breaker.
     pub fn ended(mut self, seen: EndpointHealth) {
         self.seen = Some(seen);
     }
@@ -326,7 +326,7 @@ impl Drop for Turn {
         let limit = or(endpoint.breaker_failures, defaults::BREAKER_FAILURES);
         let pause = or(endpoint.breaker_pause_ms, defaults::BREAKER_PAUSE_MS);
         let pause = Duration::from_millis(pause.into());
-        // what is learnt of an endpoint that has been put again since says nothing of the new one
+        // Ignore the result if the endpoint has been saved again since.
         if inner.known.as_ref() == Some(endpoint) {
             let before = inner.breaker.state();
             let attempt = (self.trial, self.webhook);

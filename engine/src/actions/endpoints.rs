@@ -1,4 +1,4 @@
-//! Where webhooks go: the endpoints of the catalog, with what sending to them needs.
+//! The catalog's endpoints, with the queues, HTTP clients and secrets for sending to them.
 
 use super::endpoint_limiter::{EndpointLimiter, Ticket, Turn, or};
 use super::http_clients::HttpClients;
@@ -19,27 +19,25 @@ use tokio::sync::mpsc;
 
 pub use super::backoff::FIRST_MS as BACKOFF_FIRST_MS;
 
-/// How long an answer may take, in milliseconds, where the endpoint does not say.
+/// The default response timeout.
 const TIMEOUT_MS: u32 = 15_000;
 
 /// All endpoints of this node.
 pub struct Endpoints {
     catalog: Arc<Catalog>,
     http: HttpClients,
-    /// Their queues, by (workspace, name).
+    /// Each endpoint's queue, by workspace and name.
     gates: Mutex<BTreeMap<(String, String), Arc<EndpointLimiter>>>,
     tokens: Tokens,
     gone: mpsc::UnboundedSender<Gone>,
 }
 
-/// An endpoint that answered 410 Gone: the catalog is to say so, for all nodes.
+/// An endpoint that returned 410 Gone, and must be disabled in the catalog for all nodes.
 #[derive(Clone, Debug)]
 pub struct Gone {
-    /// Its workspace.
     pub workspace: String,
-    /// The endpoint as it was sent to.
+    /// The endpoint's configuration at the time of the request.
     pub endpoint: v1::Endpoint,
-    /// What it answered.
     pub why: String,
 }
 
@@ -56,10 +54,10 @@ impl Endpoints {
         self.catalog.state()
     }
 
-    /// For the endpoints of a catalog. `gone` gets those that want nothing any more.
+    /// `gone` receives the endpoints that return 410 Gone.
     ///
     /// # Errors
-    /// When no HTTP client can be made on this machine.
+    /// The HTTP client cannot be created.
     pub fn new(
         catalog: Arc<Catalog>,
         gone: mpsc::UnboundedSender<Gone>,
@@ -94,12 +92,11 @@ impl Endpoints {
         self.catalog.hooks()
     }
 
-    /// Texts of the catalog.
     pub(super) fn texts(&self, kind: TextKind) -> Texts {
         self.catalog.texts(kind)
     }
 
-    /// Whether an endpoint was put again since something was sent to it.
+    /// Whether an endpoint has been saved again since `sent_to` was read.
     pub(super) fn was_put_since(&self, workspace: &str, sent_to: &v1::Endpoint) -> bool {
         let now = self.endpoint(workspace, &sent_to.name);
         now.is_some_and(|now| now != *sent_to && now.disabled.is_none())
@@ -113,15 +110,15 @@ impl Endpoints {
         Some(self.gates.lock().entry(key).or_default().clone())
     }
 
-    /// Waits for the turn of a place in the queue of an endpoint; `None`: there is no such endpoint any more.
+    /// Waits for a ticket's turn. Returns `None` if the endpoint no longer exists.
     pub async fn turn(&self, place: Ticket, workspace: &str, name: &str) -> Option<Turn> {
         let changes = self.catalog.watch();
         let read = || self.endpoint(workspace, name);
         let changed = || {
             let mut changes = changes.clone();
-            // what is there already is read after this
+            // The current value is read afterwards, so no change is missed.
             changes.mark_unchanged();
-            // it fails when the node stops, which ends the attempt too
+            // This fails only when the node stops, which also ends the attempt.
             async move { drop(changes.changed().await) }
         };
         place.turn(read, changed).await
@@ -151,7 +148,6 @@ impl Endpoints {
         record.map_or(Ok(None), |record| Destinations::check(record, url))
     }
 
-    /// What sends to an endpoint.
     pub fn sender<'a>(&'a self, workspace: &'a str, endpoint: &'a v1::Endpoint) -> Sender<'a> {
         Sender {
             all: self,
@@ -219,7 +215,7 @@ impl Endpoints {
             endpoint: endpoint.clone(),
             why: crate::erasure::quotes::without_quote(why).to_owned(),
         };
-        // nobody listens in tests of a shard alone, and when the node stops: then it is learnt again
+        // There is no receiver in shard tests or during shutdown. The next 410 reports it again.
         let _ = self.gone.send(gone);
     }
 }
@@ -229,7 +225,6 @@ impl Sender<'_> {
         self.all.client(self.workspace, url)
     }
 
-    /// Where to.
     pub fn url(&self) -> &str {
         &self.endpoint.url
     }
@@ -239,10 +234,10 @@ impl Sender<'_> {
         Duration::from_millis(or(self.endpoint.timeout_ms, TIMEOUT_MS).into())
     }
 
-    /// The signing secret, read again every time so that it can be changed.
+    /// The signing secret. It is read for every request, so that it can be rotated.
     ///
     /// # Errors
-    /// When it is named and cannot be read.
+    /// A secret is configured but cannot be read.
     pub fn secret(&self) -> Result<Option<String>, String> {
         let secrets = self.all.catalog.secrets(self.workspace);
         secrets.read(&self.endpoint.secret_env, &self.endpoint.secret_file)
@@ -289,8 +284,8 @@ impl Sender<'_> {
     }
 }
 
-/// Why the secret that an endpoint names cannot sign. One that is not there yet, or not on this node, is no problem: it is
-/// read again at each attempt.
+/// Why an endpoint's secret is not a valid signing key. A secret that this node cannot read yet is accepted, because each
+/// attempt reads it again.
 pub fn secret_problem(secrets: &SecretReader, endpoint: &v1::Endpoint) -> Option<String> {
     if is_special_file(&endpoint.secret_file) {
         return None;

@@ -3,7 +3,8 @@
 use super::attempt::Attempt;
 use sojourn_journey::decide::AttemptResult;
 
-/// Writes it. Logs travel far, and identifiers are often e-mail addresses: the key begins with the id of the execution instead.
+/// Logs the idempotency key, which starts with the execution's ID, instead of the customer's identifier. Identifiers are
+/// often email addresses, and logs are widely shared.
 pub(super) fn run(attempt: &Attempt) -> AttemptResult {
     tracing::info!(
         target: "sojourn::action",

@@ -1,5 +1,5 @@
-//! Which addresses actions may be sent to. An endpoint is an address that a user chose; behind some of them are the secrets of the
-//! machine.
+//! Restricts the IP addresses that actions may reach. Users choose endpoint URLs, and some addresses expose the machine's
+//! credentials.
 
 use super::restrictions::Destinations;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
@@ -10,15 +10,15 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 pub enum Special {
     /// This machine.
     Loopback,
-    /// A network of the operator.
+    /// The operator's private network.
     Private,
-    /// Only this network segment; cloud machines have their metadata service there.
+    /// The local network segment, where cloud machines have their metadata service.
     LinkLocal,
-    /// A metadata service elsewhere.
+    /// A metadata service that is not link-local.
     Metadata,
-    /// Between customers of a provider.
+    /// Carrier-grade NAT.
     Shared,
-    /// No host has it.
+    /// Not assigned to any host.
     Reserved,
 }
 
@@ -42,7 +42,7 @@ const METADATA: [IpAddr; 3] = [
     IpAddr::V6(Ipv6Addr::new(0xfd00, 0xec2, 0, 0, 0, 0, 0, 0x254)),
 ];
 
-/// The blocks of IANA's special-purpose registry that are no public addresses, with the bits that name them.
+/// The non-public blocks of IANA's special-purpose registry, with their prefix lengths.
 const BLOCKS: [(Ipv4Addr, u32, Special); 15] = [
     (Ipv4Addr::new(0, 0, 0, 0), 8, Special::Reserved),
     (Ipv4Addr::new(10, 0, 0, 0), 8, Special::Private),
@@ -61,7 +61,7 @@ const BLOCKS: [(Ipv4Addr, u32, Special); 15] = [
     (Ipv4Addr::new(240, 0, 0, 0), 4, Special::Reserved),
 ];
 
-/// What an address is; `None`: one of the public internet.
+/// Classifies an address; `None` if it is public.
 pub fn special(address: IpAddr) -> Option<Special> {
     if METADATA.contains(&address) {
         return Some(Special::Metadata);
@@ -84,14 +84,14 @@ fn special_v6(address: Ipv6Addr) -> Option<Special> {
         _ if address.is_loopback() => Some(Special::Loopback),
         first if first & 0xffc0 == 0xfe80 => Some(Special::LinkLocal),
         first if first & 0xfe00 == 0xfc00 => Some(Special::Private),
-        // documentation, and what was never given out
+        // Documentation and unallocated ranges.
         0x2001 if parts[1] == 0xdb8 => Some(Special::Reserved),
         first if first & 0xe000 == 0x2000 => None,
         _ => Some(Special::Reserved),
     }
 }
 
-/// The IPv4 address that an IPv6 one leads to: mapped, by NAT64, by 6to4.
+/// The IPv4 address embedded in an IPv4-mapped, NAT64 or 6to4 address.
 fn inner(address: Ipv6Addr) -> Option<Ipv4Addr> {
     let parts = address.segments();
     let of = |high: u16, low: u16| Ipv4Addr::from(u32::from(high) << 16 | u32::from(low));
@@ -117,22 +117,22 @@ pub(super) fn effective(address: IpAddr) -> IpAddr {
 pub fn is_allowed(address: IpAddr) -> bool {
     match special(address) {
         None | Some(Special::Loopback | Special::Private | Special::Shared) => true,
-        // 0.0.0.0 is this machine to many systems
+        // Many systems treat 0.0.0.0 as loopback.
         Some(Special::Reserved) => address.is_unspecified(),
         Some(Special::LinkLocal | Special::Metadata) => false,
     }
 }
 
-/// Why nothing is sent to a host.
+/// The error for a host with a forbidden address.
 fn refused(host: &str, address: IpAddr) -> String {
     let what = special(address).map_or("no address to send to", Special::what);
     format!("{host} is {address}, {what}: sending to it is not allowed")
 }
 
-/// Checks the address in a URL, which no resolver sees.
+/// Checks a literal IP address in a URL, which bypasses the resolver.
 ///
 /// # Errors
-/// Nothing may be sent there.
+/// The address is forbidden.
 pub fn check(url: &str) -> Result<(), String> {
     let Ok(url) = reqwest::Url::parse(url) else {
         return Ok(());
@@ -192,7 +192,7 @@ mod tests {
             ("fd12:3456::1", Some(Special::Private), true),
             ("100.64.0.1", Some(Special::Shared), true),
             ("0.0.0.0", Some(Special::Reserved), true),
-            // metadata services, however they are written
+            // Metadata services, in every notation.
             ("169.254.169.254", Some(Special::LinkLocal), false),
             ("169.254.170.2", Some(Special::LinkLocal), false),
             ("::ffff:169.254.169.254", Some(Special::LinkLocal), false),

@@ -1,5 +1,5 @@
-//! `update`, `create`, `convert` and `tag` of a record in another application: a typed call to its endpoint, signed and repeated
-//! like a webhook. docs/language.md has the body.
+//! The `update`, `create`, `convert` and `tag` actions, which change a record in another application. They are signed and
+//! retried like webhooks. docs/language.md describes the body.
 
 use super::attempt::{ActionContext, Attempt};
 use super::endpoint_limiter::Ticket;
@@ -8,7 +8,6 @@ use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::value::Value;
 use std::collections::BTreeMap;
 
-/// Sends it.
 pub(super) async fn run(
     context: &ActionContext,
     attempt: &Attempt,
@@ -31,7 +30,7 @@ pub(super) fn unconnected(attempt: &Attempt) -> Option<AttemptResult> {
         })
 }
 
-/// What the action says, with which action it is and whose.
+/// The request body: the action's fields, with its kind, customer and journey.
 pub(super) fn body(attempt: &Attempt) -> Vec<u8> {
     let mut body = attempt.action.fields();
     let key = &attempt.customer.key;

@@ -45,52 +45,48 @@ use turns::Turns;
 const PACE: usize = 256;
 /// Customers examined before other tasks get a turn. A pause or a resume can make millions due at once.
 const EXAMINED_AT_ONCE: usize = 256;
-/// Entries of things left alone before the old ones are thrown out.
+/// The number of [`LeftAlone`] entries at which expired ones are removed.
 const LEFT_ALONE: usize = 4_096;
-/// Buckets looked at under one lock when the schedule is made.
+/// The number of buckets scanned under one lock while building the schedule.
 const SCAN: usize = 4_096;
-/// How long something that could not be done is left alone.
+/// The delay before failed work is retried.
 const LATER: Span = Span::from_seconds(5);
-/// How long something is left alone that may be done in a moment, or is perhaps done already, unless its execution changes
-/// before: then it is looked at again at once.
+/// The retry delay after a transient failure or an unknown outcome. A change to the execution ends it early.
 const SOON: Span = Span(500_000);
-/// The longest sleep: the wall clock may be set meanwhile.
+/// The longest sleep, because the clock can jump.
 const SLEEP_MAX: Duration = Duration::from_secs(5);
 
-/// An input of one execution that is under way.
+/// An input that is in flight to an execution.
 struct Sent {
     customer: CustomerKey,
     key: ExecutionKey,
     /// The number of the execution's next event when it was sent.
     next: u64,
-    /// The action whose result it is; `None`: a timer or a release.
+    /// The action whose result this is; `None` for a timer or a release.
     result_of: Option<u64>,
     /// The result of an attempt, in case its execution turns out to have moved.
     forward: Option<ForwardedResult>,
-    /// Nothing may have been to be done: then it is not tried again.
+    /// Whether the input may rightly have no effect, in which case it is not retried.
     once: bool,
 }
 
-/// An execution with something that could not be done.
+/// An execution whose due work failed, and is waiting for a retry.
 #[derive(Clone, Copy)]
 struct LeftAlone {
     until: Time,
-    /// The number of the execution's next event: once that is another, it is looked at again.
+    /// The execution's next event number. If that changes, the execution is examined again early.
     unless_not: Option<u64>,
 }
 
-/// What a change of the catalog lets go on.
+/// Work that a catalog change has unblocked.
 pub enum LetGo {
-    /// A journey that was held lets its executions move again.
+    /// A held journey has resumed.
     Journey {
-        /// The workspace.
         workspace: String,
-        /// The journey.
         journey: String,
     },
-    /// An endpoint was put: what waits for its next attempt there is tried now.
+    /// An endpoint was saved, so its pending retries are due now.
     Endpoint {
-        /// The workspace.
         workspace: String,
         /// The endpoint.
         name: String,
@@ -128,20 +124,22 @@ struct Scheduler {
     priorities: HashMap<ActionId, Priority>,
     replies: mpsc::UnboundedSender<(u64, Reply)>,
     counter: u64,
-    /// Executions of journeys that were let go again: each is given one release, for what it decided while held may
-    /// have left a condition untried.
+    /// The executions of resumed journeys. Each gets one release, because a decision during the hold may have left a
+    /// condition unevaluated.
+    ///
+    /// This queue is lost in a restart. An execution with nothing else pending then evaluates its condition on the next
+    /// signal.
     releases: VecDeque<(CustomerKey, ExecutionKey)>,
     turns: Turns,
     /// Whether timers are held after a restore. A hold can start only while the cluster is suspended.
     is_held: bool,
     /// When this leadership began.
     started: Time,
-    // Only in memory: a restart in between loses those of executions that have nothing else to wait for. Their untried condition
-    // is tried with the next signal.
+    // The customers whose workspace is deleted or out of quota.
     parked: quota::Parked,
 }
 
-/// Does what is due until the leadership ends.
+/// Runs due work until the leadership ends.
 pub async fn run(
     context: Arc<ShardContext>,
     customers: Arc<ActiveCustomers>,
@@ -151,7 +149,7 @@ pub async fn run(
 ) {
     let mut catalog = context.decides_with();
     while context.view().suspended {
-        // the context holds the sender
+        // This cannot fail, because the context holds the sender.
         let _ = catalog.changed().await;
     }
     let (replies, mut answered) = mpsc::unbounded_channel();
@@ -239,13 +237,13 @@ pub async fn run(
             Some(done) = scheduler.attempts.join_next(), if !scheduler.attempts.is_empty() => {
                 match done {
                     Ok((attempt, result)) => scheduler.attempted(attempt, result),
-                    // a panic is caught inside; it was cancelled, and its shard is closing
+                    // The task catches panics, so it was cancelled because its shard is closing.
                     Err(error) => tracing::error!(%error, "an action's attempt failed with an internal error"),
                 }
             }
             Some(done) = scheduler.errands.join_next(), if !scheduler.errands.is_empty() => match done {
                 Ok(errand) => scheduler.errand_done(errand),
-                // Ending the leadership starts the errands again.
+                // The next leadership restarts these requests.
                 Err(error) => return tracing::error!(%error, "a request of a merge failed"),
             },
             // This includes every change of the catalog, which may also have raised a quota.
@@ -257,7 +255,7 @@ pub async fn run(
 }
 
 impl Scheduler {
-    /// Makes the schedule from the states.
+    /// Builds the schedule from the shard's state.
     fn scan(&mut self) {
         let mut from = Bound::Unbounded;
         loop {
@@ -280,16 +278,16 @@ impl Scheduler {
         self.due.note(hash, due);
     }
 
-    /// Looks up again when something of a bucket is due.
+    /// Rereads a bucket's due time.
     fn look(&mut self, hash: u64) {
         let due = self.context.state.lock().next_due(hash);
         self.changed(hash, due);
     }
 
-    /// Notes that a bucket has changed, and when something of it is due now.
+    /// Records a changed bucket's new due time.
     fn changed(&mut self, hash: u64, due: Option<Time>) {
         self.lag.changed(hash, due, &self.context);
-        // work that was settled or is owed no more leaves the board
+        // Examining the bucket removes work that is no longer pending from the board.
         let due = match self.board.has(hash) || self.postponed.contains(&hash) {
             true => Some(self.context.env.clock.now()),
             false => due,
@@ -315,7 +313,7 @@ impl Scheduler {
         Duration::from_micros(micros as u64)
     }
 
-    /// Does what is due, as far as there is room. Returns true if it stopped early and must be called again.
+    /// Starts due work, up to the in-flight limit. Returns true if it stopped early and must be called again.
     fn work(&mut self) -> bool {
         let now = self.context.env.clock.now();
         if self.is_held && !self.context.view().sending.holds_timers() {
@@ -326,7 +324,7 @@ impl Scheduler {
         self.take_back(now);
         let mut budget = EXAMINED_AT_ONCE;
         self.fill(now, &mut budget);
-        // half of the room at most: timers go on meanwhile
+        // Releases use at most half of the limit, so that timers keep firing.
         while self.sent.len() < PACE / 2 {
             let Some((who, key)) = self.releases.pop_front() else {
                 break;
@@ -356,7 +354,7 @@ impl Scheduler {
         budget == 0
     }
 
-    /// Looks again at customers who found no room in a queue that has some now.
+    /// Examines parked customers again once their queue has room.
     fn fill(&mut self, now: Time, budget: &mut usize) {
         for key in self.queues.crowded() {
             while *budget > 0
@@ -438,7 +436,7 @@ impl Scheduler {
             }
         }
         if !changed && !sent.once {
-            // it could not be done now (a version that this build cannot compile, a shard that is closing)
+            // The input could not be decided, perhaps because its version does not compile or the shard is closing.
             let word = match reply {
                 Reply::Receipt(_) => "nothing to decide",
                 Reply::Refused(why) | Reply::NotFound(why) => why,
@@ -457,7 +455,7 @@ impl Scheduler {
             if self.left_alone.len() >= LEFT_ALONE {
                 self.left_alone.retain(|_, left| left.until > now);
             }
-            // an entry that is late may still be applied, and what follows need not wait then
+            // An entry that timed out may still be applied, and later work then need not wait.
             let passes = matches!(
                 reply,
                 Reply::Unknown(_) | Reply::NotOwner | Reply::Overloaded { .. } | Reply::Link(_)

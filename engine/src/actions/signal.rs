@@ -1,5 +1,5 @@
-//! `signal`: a signal to the same customer or to another, and those that Sojourn sends of itself. Their ids come from the action,
-//! so that one that is sent again is known.
+//! Sends the signals of `signal` actions, and Sojourn's own notifications. Their IDs derive from the action, so repeats are
+//! deduplicated.
 
 use super::attempt::{ActionContext, Attempt, defer};
 use super::backoff::Backoff;
@@ -20,19 +20,18 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The application that they come from.
+/// The source of these signals.
 const SOURCE: &str = "sojourn";
 /// How often a notification is offered to an owner that does not accept it.
 const NOTIFY_ATTEMPTS: u32 = 5;
 /// How long a notification waits for its shard to have a reachable owner.
 const OUTAGE: Duration = Duration::from_secs(24 * 3_600);
 
-/// Takes signals to their customers, wherever these are decided.
+/// Routes signals to the nodes that own their customers.
 pub trait SignalSender: Send + Sync {
-    /// Sends one.
     fn send(&self, customer: CustomerKey, input: Input) -> BoxFuture<'_, Reply>;
 
-    /// The way to single records, for merges.
+    /// Access to individual records, for merges.
     fn records(&self) -> Arc<dyn Records>;
 
     /// Whether anything in a workspace listens to this type.
@@ -135,7 +134,7 @@ async fn named_at(attempt: &Attempt) -> Result<Option<Time>, String> {
     search.await.map_err(|error| error.to_string())?
 }
 
-/// Whose it is: `name=value`, or the customer of the journey.
+/// The signal's recipient: the action's `name=value`, or else the execution's own customer.
 fn recipient(attempt: &Attempt) -> Result<Identifier, String> {
     let to = attempt.action.to.trim();
     if to.is_empty() {

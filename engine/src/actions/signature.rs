@@ -1,11 +1,11 @@
-//! The signatures of webhooks (Standard Webhooks 1.0), and how a secret is read.
+//! Signs and verifies webhooks (Standard Webhooks 1.0), and derives their keys from a secret.
 
 use base64::alphabet::STANDARD as ALPHABET;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig, STANDARD};
 use base64::engine::{DecodePaddingMode, Engine as _};
 use hmac::{Hmac, KeyInit, Mac};
 
-/// As forgiving as the libraries of receivers: padding may be missing.
+/// Padding is optional, as it is in receivers' libraries.
 const READER: GeneralPurpose = GeneralPurpose::new(
     &ALPHABET,
     GeneralPurposeConfig::new()
@@ -13,18 +13,17 @@ const READER: GeneralPurpose = GeneralPurpose::new(
         .with_decode_allow_trailing_bits(true),
 );
 
-/// Secrets at once: the new one, the old one, and room for a mistake. Each is a signature in the header.
+/// The maximum number of secrets: the old one, the new one and some to spare. Each adds a signature to the header.
 const SECRETS: usize = 4;
 
-/// The keys that sign for a secret.
+/// Derives the signing keys from a secret.
 ///
-/// `whsec_` and base64 is the standard's form. The receivers' libraries read base64 without `whsec_` too, and others take
-/// such a text as it is: there are two keys for it. Several secrets sign all, so that one can follow the other: each is a
-/// line, or, where one of them begins with `whsec_`, a word. A text of several lines may also be one secret, and signs as
-/// such too.
+/// The standard form is `whsec_` followed by base64. Without the prefix, some receivers decode the text and others use it
+/// literally, so it yields both keys. For rotation, a text can hold several secrets, which all sign: one per line or, if any
+/// starts with `whsec_`, one per word. A multi-line text may also be a single secret, so it signs as a whole too.
 ///
 /// # Errors
-/// When a secret is empty, or is none that can sign. The text never shows any of it.
+/// A secret is empty or invalid. The message never quotes it.
 pub fn keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     let secret = secret.trim();
     let standard = secret.split_whitespace().any(|s| s.starts_with("whsec_"));
@@ -102,7 +101,7 @@ pub fn sign(secret: &str, id: &str, timestamp: i64, body: &[u8]) -> Result<Strin
     Ok(signatures.join(" "))
 }
 
-/// Whether a body was signed as Standard Webhooks say, with one of the keys of a secret.
+/// Whether a body has a valid Standard Webhooks signature under any of a secret's keys.
 ///
 /// # Errors
 /// As [`keys`].
@@ -162,7 +161,8 @@ pub fn secret_lines(secret: &str) -> Vec<&str> {
     lines
 }
 
-/// Whether a header holds an HMAC-SHA256 of a body, in hexadecimal or base64, perhaps behind `sha256=`. The secret is a text.
+/// Whether a header holds the body's HMAC-SHA256 in hexadecimal or base64, optionally after `sha256=`. The secret is used as
+/// text.
 pub fn is_hmac(secret: &str, body: &[u8], header: &str) -> bool {
     let header = header.trim();
     let given = header.strip_prefix("sha256=").unwrap_or(header);
@@ -174,7 +174,7 @@ pub fn is_hmac(secret: &str, body: &[u8], header: &str) -> bool {
     !secret.is_empty() && matches(&[secret.as_bytes().to_vec()], &[body], &given)
 }
 
-/// Compares in a time that says nothing of where they differ.
+/// Compares signatures in constant time.
 fn matches(keys: &[Vec<u8>], parts: &[&[u8]], given: &[Vec<u8>]) -> bool {
     let mut found = false;
     for key in keys {
@@ -263,7 +263,7 @@ mod tests {
     }
 
     const ENCODED: &str = "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
-    /// That of the example of the Standard Webhooks specification.
+    /// The signature from the example in the Standard Webhooks specification.
     const RIGHT: &str = "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=";
 
     fn signed(secret: &str) -> Vec<String> {
@@ -286,9 +286,9 @@ mod tests {
             keys("c2VjcmV0"),
             Ok(vec![b"secret".to_vec(), b"c2VjcmV0".to_vec()])
         );
-        // padding may be missing, as in the libraries
+        // Padding is optional.
         assert_eq!(keys("whsec_c2VjcmV0cw"), Ok(vec![b"secrets".to_vec()]));
-        // what is no base64 is a text only, spaces and all
+        // A secret that is not base64 is used only as text, including its inner spaces.
         assert_eq!(keys(" my secret! "), Ok(vec![b"my secret!".to_vec()]));
     }
 
@@ -297,7 +297,7 @@ mod tests {
         let both = signed(&format!("whsec_c2VjcmV0\nwhsec_{ENCODED}\n"));
         assert_eq!((both.len(), both[1].as_str()), (2, RIGHT));
         assert_eq!(signed(&format!("old! whsec_{ENCODED}")).len(), 2);
-        // without any prefix too, where a line is one
+        // Without a prefix, each line is one secret.
         let lines = signed(&format!("old secret!\r\n{ENCODED}\n"));
         assert!(lines.contains(&RIGHT.to_owned()), "{lines:?}");
         let old = signed("old secret!").remove(0);

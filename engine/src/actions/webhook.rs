@@ -28,11 +28,10 @@ use std::time::Duration;
 /// Why an attempt failed, and what follows.
 struct Failed {
     error: String,
-    /// Whether it uses up one of the attempts: not where the receiver has reported that it takes none at all for now.
+    /// Whether this uses up an attempt. It does not if the receiver reports that it is unavailable.
     counts: bool,
-    /// How long the receiver asked to be left alone.
+    /// The delay that the receiver asked for.
     rest: Duration,
-    /// What it says of the endpoint.
     seen: EndpointHealth,
     /// Whether another attempt would fail in the same way.
     is_final: bool,
@@ -78,7 +77,7 @@ pub(super) fn no_endpoint(attempt: &Attempt) -> AttemptResult {
     retry(attempt, error, &soon, Duration::ZERO)
 }
 
-/// Sends it. `ticket`: its place in the queue of its endpoint; none where there is no such endpoint.
+/// Sends the webhook. `ticket` is `None` if its endpoint does not exist.
 pub(super) async fn run(
     context: &ActionContext,
     attempt: &Attempt,
@@ -124,7 +123,7 @@ pub(super) async fn run(
             let took_effect = seen == EndpointHealth::Done;
             turn.ended(seen);
             if !took_effect && endpoints.was_put_since(workspace, &endpoint) {
-                // what the endpoint reported as it was neither counts nor makes it wait
+                // The endpoint has been saved again since, so this failure neither counts nor delays the retry.
                 AttemptResult::Deferred {
                     error,
                     next: clock::wall(),
@@ -201,7 +200,7 @@ fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> 
             counts: true,
             rest,
             seen: if status.is_server_error() || status == S::REQUEST_TIMEOUT {
-                // those of a gateway are of all requests, the others may be of this one alone
+                // Gateway errors affect every request, while other errors may concern only this one.
                 let all = matches!(status, S::BAD_GATEWAY | S::GATEWAY_TIMEOUT);
                 EndpointHealth::Failing {
                     error: error.clone(),
@@ -216,7 +215,7 @@ fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> 
     }
 }
 
-/// How long `Retry-After` asks to wait, at most three days: seconds or a date (RFC 9110). Nothing where it is neither.
+/// Parses `Retry-After` as seconds or a date (RFC 9110), capped at three days. Returns zero if it is invalid.
 fn retry_after(value: &str, now: Time) -> Duration {
     let value = value.trim();
     // Some APIs send fractions of a second.

@@ -22,17 +22,15 @@ const LEASE_GRACE: Span = Span::from_seconds(5);
 /// One call or task that is open.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct WorkItem {
-    /// Whose it is.
     pub customer: CustomerKey,
-    /// The execution.
     pub key: ExecutionKey,
     /// Where the execution began, if it was adopted in a merge.
     pub origin: Option<Box<Origin>>,
     /// The action's number.
     pub number: u64,
-    /// Which attempt it is, from 1.
+    /// The attempt's number, starting at 1.
     pub attempt: u32,
-    /// Which since it was owed, or retried by hand.
+    /// The attempt's number since the action was created or manually retried.
     pub in_row: u32,
     /// A call or a task.
     pub kind: ActionKind,
@@ -42,14 +40,11 @@ pub struct WorkItem {
     pub times: TaskTimes,
 }
 
-/// When a task was opened and when it is due.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(default)]
 pub struct TaskTimes {
-    /// When it was opened.
     #[serde(deserialize_with = "time")]
     pub opened: Option<i64>,
-    /// When it is due.
     #[serde(deserialize_with = "time")]
     pub due: Option<i64>,
 }
@@ -62,7 +57,6 @@ fn time<'de, D: Deserializer<'de>>(field: D) -> Result<Option<i64>, D::Error> {
 }
 
 impl WorkItem {
-    /// What the board has of an action.
     pub(crate) fn new(customer: CustomerKey, execution: &Execution, owed: &Owed) -> WorkItem {
         WorkItem {
             customer,
@@ -80,7 +74,7 @@ impl WorkItem {
         }
     }
 
-    /// The action of a number that a customer is owed by an execution.
+    /// Finds a customer's pending action by execution and number.
     pub fn find(customer: &CustomerState, id: ExecutionId, number: u64) -> Option<WorkItem> {
         let execution = customer.execution_by_id(id)?;
         let who = CustomerKey::new(&customer.workspace, customer.customer.key.clone());
@@ -89,7 +83,6 @@ impl WorkItem {
         owed.filter(|item| item.kind.is_work())
     }
 
-    /// The id of its execution.
     pub fn execution(&self) -> ExecutionId {
         self.customer
             .execution_id(&self.key, self.origin.as_deref())
@@ -101,11 +94,11 @@ type CallQueue = (Arc<str>, String);
 #[derive(Default)]
 struct Inner {
     items: BTreeMap<u64, WorkItem>,
-    /// By the hash of the customer.
+    /// The items of each customer hash.
     of: HashMap<u64, Vec<u64>>,
-    /// Calls that nobody has, the oldest first.
+    /// Unleased calls, oldest first.
     free: BTreeMap<CallQueue, BTreeSet<u64>>,
-    /// Those that somebody has, by when they are given to another.
+    /// Leased calls, ordered by when their leases expire.
     leased: BTreeSet<(Time, u64)>,
     /// Leased calls whose due time in the state stands for their lease.
     recorded: HashMap<u64, Time>,
@@ -116,7 +109,7 @@ struct Inner {
 #[derive(Default)]
 pub struct WorkBoard {
     inner: Mutex<Inner>,
-    /// How many customers have some: most shards have none, and are not locked for it.
+    /// The number of customers with open work. Most shards have none, and can skip the lock.
     customers: AtomicUsize,
     lease_changed: Notify,
 }
@@ -167,7 +160,7 @@ impl Inner {
 }
 
 impl WorkBoard {
-    /// The work that the customers of a hash have now. Says whether there is more for programs than before.
+    /// Replaces the open work of a customer hash. Returns whether there are new calls for workers.
     pub(super) fn sync(&self, hash: u64, now: Vec<WorkItem>) -> bool {
         if now.is_empty() && !self.has(hash) {
             return false;
@@ -202,7 +195,6 @@ impl WorkBoard {
         self.inner.lock().number_of(item).is_some()
     }
 
-    /// Forgets all of it.
     pub(crate) fn clear(&self) {
         *self.inner.lock() = Inner::default();
         self.customers.store(0, Ordering::Relaxed);
@@ -238,7 +230,7 @@ impl WorkBoard {
         taken
     }
 
-    /// Whether there are calls of these names that nobody has.
+    /// Whether any call with one of these names is unleased.
     pub fn has_free(&self, workspace: &str, names: &[String]) -> bool {
         if self.customers.load(Ordering::Relaxed) == 0 {
             return false;
@@ -250,7 +242,7 @@ impl WorkBoard {
             .any(|name| free(name).is_some_and(|free| !free.is_empty()))
     }
 
-    /// Somebody needs longer for a call. Says whether they have it still.
+    /// Extends a call's lease. Returns false if the worker no longer holds it.
     pub fn extend(
         &self,
         hash: u64,
@@ -343,7 +335,7 @@ impl WorkBoard {
         tasks.cloned().collect()
     }
 
-    /// When the next call is taken from somebody.
+    /// When the next lease expires.
     pub(super) fn next_expiry(&self) -> Option<Time> {
         if self.customers.load(Ordering::Relaxed) == 0 {
             return None;
@@ -351,7 +343,7 @@ impl WorkBoard {
         self.inner.lock().leased.first().map(|(until, _)| *until)
     }
 
-    /// Calls whose time is over: they are on the board no more, until they are owed again.
+    /// Removes and returns the calls whose leases have expired. They come back with their next attempt.
     pub(super) fn expired(&self, now: Time) -> Vec<WorkItem> {
         let mut expired = Vec::new();
         if self.next_expiry().is_none_or(|until| until > now) {
@@ -393,7 +385,7 @@ mod tests {
         }
     }
 
-    /// What they are owed; without an attempt, nothing.
+    /// Sets a customer's pending call, or clears it with `None`.
     fn sync(board: &WorkBoard, who: u64, attempt: Option<u32>) -> bool {
         let hash = item(who, 1, ActionKind::Call).customer.hash;
         let now = attempt.map(|attempt| item(who, attempt, ActionKind::Call));
@@ -418,7 +410,7 @@ mod tests {
         let board = WorkBoard::default();
         for who in 1..=3 {
             assert!(sync(&board, who, Some(1)));
-            // looked at again, it is the same
+            // Syncing the same call again changes nothing.
             assert!(!sync(&board, who, Some(1)));
         }
         let names = ["score".to_owned()];
@@ -431,10 +423,10 @@ mod tests {
         let expired = board.expired(Time(20));
         assert_eq!(expired, [item(1, 1, ActionKind::Call)]);
         assert!(!extend(&board, 1, 1), "it is another's");
-        // owed again
+        // The next attempt is a new call.
         assert!(sync(&board, 1, Some(2)));
         assert_eq!(take(&board, 2, 50), ["1"]);
-        // settled
+        // The calls are settled.
         for who in 1..=3 {
             assert!(!sync(&board, who, None));
             assert!(!board.has(item(who, 1, ActionKind::Call).customer.hash));

@@ -160,7 +160,7 @@ fn unlock(mut inner: parking_lot::MutexGuard<'_, Inner>) {
 }
 
 impl ActiveCustomers {
-    /// No customer awake, no owner.
+    /// An empty table, without a leadership.
     pub fn new(node_in_flight: Arc<InFlight>) -> ActiveCustomers {
         ActiveCustomers {
             node_in_flight,
@@ -198,8 +198,8 @@ impl ActiveCustomers {
         self.inner.lock().session.clone()
     }
 
-    /// Sends a request to its customer, waking it if need be. Refused at once, with the reply given back, when too
-    /// much is under way or this node does not own the shard.
+    /// Queues a request, and wakes its customer if necessary. Returns the request at once if too many are in flight or this
+    /// node does not own the shard.
     pub fn submit(
         &self,
         customer: CustomerKey,
@@ -209,7 +209,7 @@ impl ActiveCustomers {
         self.send(customer, input, responder, true)
     }
 
-    /// The same for what comes from inside (timers, results): not counted against the limits.
+    /// Like [`Self::submit`], for internal inputs such as timers and results, which are exempt from the limits.
     pub fn submit_inner(
         &self,
         customer: CustomerKey,
@@ -266,9 +266,9 @@ impl ActiveCustomers {
         self.inner.lock().is_left_behind(customer)
     }
 
-    /// Decides a request again that was ignored.
+    /// Requeues a request whose decision was ignored.
     pub fn again(&self, mut request: Request) {
-        // known not to be applied
+        // The decision is known not to have been applied.
         request.decided = false;
         let mut inner = self.inner.lock();
         if inner.session.is_none() {
@@ -325,7 +325,7 @@ impl ActiveCustomers {
         unlock(guard);
     }
 
-    /// Waits until the turns that are running now have ended, and the fate of their decisions is known.
+    /// Waits until the turns that are running now have ended, and their decisions have been applied or ignored.
     pub async fn finish_decisions(&self) {
         let is_busy = |row: &Row| !matches!(row.state, State::Idle(_));
         {
@@ -348,7 +348,7 @@ impl ActiveCustomers {
             .session()
             .and_then(|s| s.context.pending.fate_of(s.last_id()));
         if let Some(known) = last {
-            // The sender is dropped once the decision's fate is known.
+            // The sender is dropped once the decision's outcome is known.
             let _ = known.await;
         }
     }
@@ -425,12 +425,12 @@ impl ActiveCustomers {
         self.inner.lock().customers.len()
     }
 
-    /// What is under way in this shard.
+    /// The shard's in-flight counter.
     pub fn in_flight(&self) -> Arc<InFlight> {
         self.shard_in_flight.clone()
     }
 
-    /// All that a request of this customer counts against.
+    /// The in-flight counters that this customer's requests count towards.
     pub fn all_in_flight(&self, customer: &CustomerKey) -> Vec<Arc<InFlight>> {
         let inner = self.inner.lock();
         let own = inner.customers.get(customer).map(|e| e.in_flight.clone());

@@ -25,26 +25,24 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
-/// The actor.
 pub struct ExecutionActor;
 
 /// Asks an execution to decide its part of an input.
 pub struct Decide {
     /// With the execution's first input after waking: its state, which is `None` if this input starts it.
     pub wakes_with: Option<Option<Arc<Execution>>>,
-    /// The input.
     pub input: Arc<Input>,
     /// The customer as it is now.
     pub customer: Arc<Customer>,
     /// The version that the execution is on.
     pub compiled: Arc<Compiled>,
-    /// When, and whether anything may move.
+    /// The time of the decision, and whether transitions are allowed.
     pub moment: Moment,
     /// For an entry: what to start.
     pub start: Option<Start>,
     /// For a migration: the version to move to.
     pub target: Option<Box<MigrationTarget>>,
-    /// The signal is for others: only the customer record changed.
+    /// Whether the signal is for other executions, so that this one only sees the change to the customer.
     pub touched: bool,
     /// How far the supervisor has got with this input.
     pub recovery: Recovery,
@@ -103,7 +101,7 @@ impl Decide {
         turn::decide(compiled, state, customer, input, start, target, self.moment)
     }
 
-    /// The input as the rules of one execution take it.
+    /// Converts the input for the rules of a single execution.
     fn rules_input(&self) -> Option<decide::Input<'_>> {
         match self.touched {
             true => Some(decide::Input::Customer),

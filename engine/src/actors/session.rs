@@ -1,4 +1,4 @@
-//! What the customers of a shard share for the length of one leadership.
+//! State that a shard's customers share during one leadership.
 
 use super::execution::ExecutionActors;
 use crate::clock::trust::NEGLIGIBLE;
@@ -16,15 +16,12 @@ use tokio::sync::{Notify, mpsc};
 pub struct Session {
     /// The leader's term.
     pub term: u64,
-    /// This node.
     pub node: u64,
-    /// When it began, microseconds: never twice the same in one term.
+    /// When the leadership began, in microseconds. Unique within a term.
     pub epoch: u64,
-    /// Where decisions go.
     pub proposals: mpsc::UnboundedSender<Proposal>,
-    /// Where answers go that no decision carries.
+    /// Receives the replies that have no decision, and so need a leadership check.
     pub confirm: Confirm,
-    /// What the decisions are made with.
     pub context: Arc<ShardContext>,
     /// The actors of its executions.
     pub executions: ExecutionActors,
@@ -37,8 +34,8 @@ pub struct Session {
 }
 
 impl Session {
-    /// A new leadership. Its clock begins at its epoch, which is after the shard's last `at`: what it decides, once
-    /// applied, keeps the epoch from being used again.
+    /// Starts a leadership. Its clock starts at its epoch, which is after the shard's last `at`, so applying any of its
+    /// decisions prevents that epoch from being reused.
     pub fn new(
         (term, node, epoch): (u64, u64, u64),
         (proposals, confirm): (mpsc::UnboundedSender<Proposal>, Confirm),
@@ -67,7 +64,6 @@ impl Session {
         }
     }
 
-    /// The next decision's id.
     pub fn next_id(&self) -> DecisionId {
         DecisionId {
             term: self.term,
@@ -87,7 +83,7 @@ impl Session {
         }
     }
 
-    /// How many ids it has given.
+    /// The number of decision IDs issued so far.
     pub(super) fn given(&self) -> u64 {
         self.counter.load(Ordering::Relaxed)
     }

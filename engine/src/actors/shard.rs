@@ -18,28 +18,24 @@ use tokio::time::Instant;
 
 /// How often to look for idle customers.
 const PASSIVATE_EVERY: Duration = Duration::from_secs(5);
-/// Customers looked at in one tick, ten bytes each, under one lock.
+/// The number of customers checked per tick, under one lock. Each check reads ten bytes.
 const LOOK: usize = 8_192;
 /// How often an execution may panic on one input before it is set aside.
 const ATTEMPTS: u8 = 3;
 
-/// The actor.
 pub struct ShardActor;
 
 /// Tells the actor to look for idle customers.
 pub struct Tick;
 
-/// What it is started with.
 pub struct ShardArgs {
     /// The awake customers.
     pub customers: Arc<ActiveCustomers>,
-    /// What customers need.
     pub context: Arc<ShardContext>,
-    /// Where failures are recorded.
     pub failures: Arc<Failures>,
     /// How many customers may stay awake.
     pub keep: usize,
-    /// Up to where it has looked for customers that may leave memory.
+    /// The cursor of the scan for customers to evict.
     pub looked: Bound<u64>,
 }
 
@@ -83,13 +79,13 @@ impl ShardArgs {
         Ok(())
     }
 
-    /// Looks at some of the customers, and asks those who have been idle for the dedup window to leave memory.
+    /// Checks the next customers, and evicts those that have been idle for the deduplication window.
     fn evict_idle(&mut self) {
         let long_ago = self.context.env.clock.now().0 - self.context.dedup_window.0;
         let idle: Vec<(u64, Slot)> = {
             let state = self.context.state.lock();
             if state.waiting.bytes() > limits::HISTORY_WAITING_MAX / 2 {
-                // it can wait until checkpoints have caught up
+                // Eviction can wait until checkpoints have caught up.
                 return;
             }
             let mut found = Vec::new();
@@ -125,7 +121,7 @@ impl ShardArgs {
                     key: customer.customer.key.clone(),
                 };
                 let input = Arc::new(Input::Evict);
-                // refused when this node does not own the shard any more: then it is its successor's to do
+                // This fails if the node has lost the shard, and the next owner then evicts the customer.
                 let _ = self.customers.submit_inner(who, input, Responder::none());
             }
         }
@@ -160,7 +156,7 @@ impl Actor for ShardActor {
         if let Some(session) = state.customers.session() {
             session.executions.stop_spares();
         }
-        // The limit keeps applying from waiting long for the lock. The next tick continues.
+        // The limit keeps apply from waiting long for the lock. The next tick continues.
         state.context.state.lock().pack_idle(idle, 4_096);
         if !state.context.view().suspended {
             state.evict_idle();

@@ -15,12 +15,12 @@ use sojourn_proto::stored::{BackupEntry, SeenSignals};
 use sojourn_proto::v1;
 use tokio::time::Instant;
 
-/// A page is filled up to about this many bytes, before it is compressed.
+/// The target size of a page, before compression.
 const PAGE_BYTES: usize = 1 << 20;
-/// zstd's fastest usual level: the node has signals to answer.
+/// zstd's fastest standard level, which leaves the CPU for signals.
 const LEVEL: i32 = 1;
 
-/// What is held for a backup.
+/// A marked snapshot, which a backup reads page by page.
 pub struct Pages {
     history: Option<Giving>,
     newest: [u64; 2],
@@ -36,7 +36,7 @@ fn confirmed_time() -> Result<i64, String> {
 /// Marks a shard that this node owns.
 ///
 /// # Errors
-/// It does not own it any more, or cannot read it now; another try may succeed.
+/// The node has lost the shard, or cannot read it now. A retry may succeed.
 pub async fn mark_shard(
     shard: &Shard,
     history_after: u64,
@@ -75,7 +75,7 @@ pub async fn mark_shard(
 /// Marks the catalog, on the node that owns it.
 ///
 /// # Errors
-/// It does not any more.
+/// The node no longer owns the catalog.
 pub async fn mark_catalog(
     catalog: &Catalog,
     discarded: &SeenSignals,
@@ -182,7 +182,7 @@ pub async fn pause_merges(shard: &Shard) -> u64 {
     shard.context.merges.pause();
     let in_flight = shard.context.merges.last_step();
     if let Some(applied) = in_flight.and_then(|id| shard.context.pending.fate_of(id)) {
-        // The sender is dropped once the decision's fate is known.
+        // The sender is dropped once the decision's outcome is known.
         let _ = tokio::time::timeout(crate::limits::MERGE_PAUSE / 4, applied).await;
     }
     shard.context.state.lock().merge_steps

@@ -14,7 +14,7 @@ use sojourn_proto::stored::{BackupEntry, SeenSignals};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-/// An empty shard that drops no receipt: how long they are kept is for the node that is started on it.
+/// An empty shard that keeps all receipts. The restored node applies its own retention later.
 pub fn empty_shard(shard: u16, history: Arc<Store>) -> ShardMachine {
     let keep = Keep {
         window: Span(i64::MAX),
@@ -24,10 +24,10 @@ pub fn empty_shard(shard: u16, history: Arc<Store>) -> ShardMachine {
     ShardMachine::new(shard, history, keep, ShardEnv::real())
 }
 
-/// Gives a shard the next pages; answers the position of the last entry among them.
+/// Applies the next pages to a shard, and returns the position of their last log entry.
 ///
 /// # Errors
-/// They are damaged, out of order, or of a later version.
+/// The pages are damaged, out of order, or from a later release.
 pub fn take_pages(machine: &ShardMachine, pages: &[u8]) -> Result<Option<Position>, String> {
     let position = |entry: &BackupEntry| Position {
         term: entry.term,
@@ -43,7 +43,7 @@ pub fn take_pages(machine: &ShardMachine, pages: &[u8]) -> Result<Option<Positio
             let kind = EntryKind::from_number(entry.kind)
                 .ok_or("an entry was written by a later version of Sojourn")?;
             let at = *last.insert(position(&entry));
-            // a machine stops at what it cannot read
+            // The state machine panics on an entry that it cannot read.
             let applied = catch_unwind(AssertUnwindSafe(|| machine.apply(at, kind, &entry.body)));
             applied
                 .map(drop)
@@ -82,7 +82,7 @@ pub fn take_catalog_audit(history: &Store, pages: &[u8]) -> Result<(), String> {
     })
 }
 
-/// The signal types of which the catalog's pages say that some were discarded.
+/// The signal types that the catalog's pages list as partly discarded.
 ///
 /// # Errors
 /// As [`take_pages`].

@@ -97,7 +97,7 @@ fn collect(records: &[Record], since: Time, sent: &mut Vec<RepeatedSignal>) -> R
     Ok(())
 }
 
-/// Whether history has the receipt of a signal. In doubt not: to send it again does no harm.
+/// Whether history has a signal's receipt. Returns false if in doubt, because resending is harmless.
 pub fn has_arrived(history: &Store, shards: u16, sent: &RepeatedSignal) -> bool {
     let signal = sent.signal.clone().unwrap_or_default();
     Input::signal(&sent.workspace, signal.clone()).is_ok_and(|(to, _)| {

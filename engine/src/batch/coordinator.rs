@@ -27,9 +27,7 @@ pub type Update<'a> = &'a (dyn Fn(&CatalogState) -> Option<CatalogBatch> + Sync)
 
 /// The cluster, as the coordinator sees it.
 pub trait Cluster: Sync {
-    /// The number of shards.
     fn shards(&self) -> u16;
-    /// The current time.
     fn now(&self) -> Time;
     /// This node's copy of the catalog.
     fn catalog(&self) -> Arc<CatalogState>;

@@ -16,12 +16,11 @@ const COMPACT_BYTES: usize = 8;
 /// A result is one byte, so a list keeps only this many different reasons. Results with further reasons have none.
 const REASONS: usize = 240;
 
-/// A listed execution. It is stored as its four numbers, big end first.
+/// A listed execution. It is stored as four big-endian numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entry {
     /// The hash of the record that had the execution when it was listed.
     pub record: u64,
-    /// The execution.
     pub execution: ExecutionId,
 }
 

@@ -85,7 +85,6 @@ impl Snapshot {
 /// A batch in the form that decisions use.
 #[derive(Debug)]
 pub struct Selection {
-    /// What the batch does.
     pub operation: Operation,
     pub(super) workspace: String,
     criteria: Criteria,

@@ -22,7 +22,6 @@ struct Queue<T, R> {
 
 /// A request whose caller is waiting.
 pub struct Waiter<T, R> {
-    /// The request.
     pub request: T,
     /// The caller's deadline.
     pub until: Instant,

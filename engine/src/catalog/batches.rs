@@ -20,7 +20,6 @@ pub fn has_ended(batch: &CatalogBatch) -> bool {
     batch.ended_at.is_some()
 }
 
-/// A batch's operation.
 pub fn operation(batch: &CatalogBatch) -> Option<&Operation> {
     batch.operation.as_ref()?.operation.as_ref()
 }
@@ -50,7 +49,6 @@ pub fn enrolling(workspace: &str, enrol: Enrol, now: Time) -> CatalogBatch {
     }
 }
 
-/// The name of a batch's operation.
 pub(crate) fn operation_name(batch: &CatalogBatch) -> &'static str {
     match operation(batch) {
         None => "",
@@ -116,7 +114,6 @@ impl Control {
 }
 
 impl Batches {
-    /// One batch.
     pub fn get(&self, number: u64) -> Option<&CatalogBatch> {
         self.all.get(&number).map(|batch| &**batch)
     }
@@ -137,7 +134,7 @@ impl Batches {
         all.filter(move |batch| batch.state() == state)
     }
 
-    /// The highest number that was ever given.
+    /// The highest batch number assigned so far.
     pub fn last(&self) -> u64 {
         self.last
     }

@@ -24,12 +24,10 @@ use std::sync::Arc;
 pub struct Broadcasts(Arc<BTreeMap<(String, String), Arc<CatalogBroadcast>>>);
 
 impl Broadcasts {
-    /// One broadcast.
     pub fn get(&self, workspace: &str, name: &str) -> Option<&Arc<CatalogBroadcast>> {
         self.0.get(&(workspace.to_owned(), name.to_owned()))
     }
 
-    /// All broadcasts.
     pub fn all(&self) -> impl Iterator<Item = &Arc<CatalogBroadcast>> {
         self.0.values()
     }

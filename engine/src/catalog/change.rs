@@ -35,7 +35,6 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use turns::{Turn, Turns};
 
-/// The catalog of this node.
 pub struct Catalog {
     machine: Arc<CatalogMachine>,
     group: Group,
@@ -74,7 +73,7 @@ impl ChangeError {
 }
 
 impl Catalog {
-    /// The catalog of an open group, its view built.
+    /// Creates the catalog for an open group, and builds its first view.
     pub fn new(machine: Arc<CatalogMachine>, group: Group, console_url: &str) -> Arc<Catalog> {
         let empty = View {
             console_url: console_url.to_owned(),
@@ -96,13 +95,13 @@ impl Catalog {
         Arc::new(catalog)
     }
 
-    /// Builds a view of every change, until the node stops.
+    /// Rebuilds the view after each change, until the node stops.
     pub async fn follow(self: Arc<Self>) {
         let mut position = self.machine.position.subscribe();
         loop {
             let (machine, old) = (self.machine.clone(), self.newest.borrow().clone());
             if machine.state().position != old.position {
-                // compiling takes time and a large stack: not on the runtime's threads
+                // Compiling is slow and needs a large stack, so keep it off the runtime's threads.
                 let built =
                     tokio::task::spawn_blocking(move || View::build(&machine.state(), &old)).await;
                 match built {
@@ -118,7 +117,7 @@ impl Catalog {
         }
     }
 
-    /// Writes the cluster's own facts, once.
+    /// Records the cluster's ID, shard count and format. Only the first call has an effect.
     pub async fn bootstrap(&self, facts: stored::Bootstrap) -> Result<(), ChangeError> {
         let message = stored::CatalogChange {
             change: Some(stored::catalog_change::Change::Bootstrap(facts)),
@@ -210,12 +209,12 @@ impl Catalog {
         &self.group
     }
 
-    /// Nodes, layout and change, now and whenever they change.
+    /// Watches the nodes, the layout and the membership change in progress.
     pub fn cluster(&self) -> watch::Receiver<Arc<ClusterState>> {
         self.machine.cluster.subscribe()
     }
 
-    /// The cluster's own facts; `None` before they are known here.
+    /// The cluster's ID, shard count and format; `None` until this node has applied them.
     pub fn facts(&self) -> Option<stored::Bootstrap> {
         self.machine.state().bootstrap.clone()
     }

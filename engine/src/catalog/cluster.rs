@@ -9,22 +9,21 @@ use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, BTreeSet};
 use stored::change_progress::Progress;
 
-/// Nodes, layout and change.
+/// The nodes, the layout and the latest membership change.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ClusterState {
-    /// The log index of the last change of any of these.
+    /// The log index at which this state last changed.
     pub position: u64,
-    /// Nodes by id, those that were removed too: no id is given twice.
+    /// All nodes, including removed ones. IDs are never reused.
     pub nodes: BTreeMap<NodeId, stored::CatalogNode>,
-    /// The highest id that was ever given.
+    /// The highest node ID assigned so far.
     pub last_node: NodeId,
-    /// Which nodes vote for which shard: the intent.
+    /// The intended voters of each shard.
     pub layout: Option<stored::Layout>,
-    /// The change under way, or the last one.
+    /// The change in progress, or else the last one.
     pub change: Option<stored::ClusterChange>,
-    /// The newest backup that was made.
     pub last_backup: Option<v1::BackupInfo>,
-    /// What the cluster was restored from.
+    /// The backup that the cluster was restored from.
     pub restored: Option<v1::RestoreInfo>,
     /// The stored feature level, which never falls; 0 until one is stored.
     pub level: u32,
@@ -34,7 +33,6 @@ fn voters_of(layout: &stored::Layout) -> Vec<Vec<NodeId>> {
     layout.shards.iter().map(|s| s.voters.clone()).collect()
 }
 
-/// A layout as it is stored.
 pub fn layout_to_stored(layout: &Layout) -> stored::Layout {
     stored::Layout {
         version: layout.version(),
@@ -46,22 +44,21 @@ pub fn layout_to_stored(layout: &Layout) -> stored::Layout {
     }
 }
 
-/// What state a node is in.
 pub fn state_of(node: &stored::CatalogNode) -> v1::NodeState {
     v1::NodeState::try_from(node.state as i32).unwrap_or(v1::NodeState::Unspecified)
 }
 
 impl ClusterState {
-    /// The layout that counts.
+    /// The current layout.
     ///
     /// # Errors
-    /// It is none: a text.
+    /// There is no valid layout.
     pub fn layout(&self) -> Result<Layout, String> {
         let stored = self.layout.as_ref().ok_or("there is no layout yet")?;
         Layout::new(stored.version, voters_of(stored)).map_err(|e| e.to_string())
     }
 
-    /// Whether a change is running or paused.
+    /// The change that is running or paused, if any.
     pub fn changing(&self) -> Option<&stored::ClusterChange> {
         let open = |c: &&stored::ClusterChange| {
             matches!(
@@ -72,7 +69,7 @@ impl ClusterState {
         self.change.as_ref().filter(open)
     }
 
-    /// Whether it was restored and has not begun: nothing moves, and nothing is sent.
+    /// Whether the cluster was restored and has not been resumed. Until then, nothing moves or is sent.
     pub fn is_suspended(&self) -> bool {
         self.restored
             .as_ref()
@@ -86,7 +83,7 @@ impl ClusterState {
     }
 
     pub(super) fn bootstrap(&mut self, index: u64, facts: &stored::Bootstrap) {
-        // without one, the cluster is of before there were several nodes: its only node says where it is at its start
+        // Clusters from before multi-node support lack this. Their only node registers its address when it starts.
         if let Some(node) = facts.node.clone() {
             self.first(index, node, facts.shards);
         }
@@ -120,7 +117,7 @@ impl ClusterState {
                 node.id, self.last_node
             ));
         }
-        // one that asked before and never came: its address tells
+        // An earlier join from the same address was never completed.
         let gone: Vec<NodeId> = self
             .nodes
             .values()
@@ -185,7 +182,7 @@ impl ClusterState {
         let (Some(mut change), Some(layout)) = (begin.change, begin.layout) else {
             return Err("the change names no layout".into());
         };
-        // one that changes nodes only keeps the layout
+        // A change that affects only nodes keeps the layout.
         let now = self.layout.as_ref().map_or(0, |l| l.version);
         if layout.version != now && layout.version != now + 1 {
             return Err(format!(
@@ -272,7 +269,6 @@ impl ClusterState {
     }
 }
 
-/// What state a change is in.
 pub fn change_state(change: &stored::ClusterChange) -> v1::ChangeState {
     v1::ChangeState::try_from(change.state as i32).unwrap_or(v1::ChangeState::Unspecified)
 }
@@ -315,7 +311,7 @@ mod tests {
             from,
             ..state(v1::ChangeState::Cancelled)
         };
-        // it was resumed after the groups were looked at
+        // The change was resumed after the groups were inspected.
         cluster
             .progress(7, 0, state(v1::ChangeState::Running))
             .expect("resumed");

@@ -66,12 +66,10 @@ impl PartialEq for Erasures {
 }
 
 impl Erasures {
-    /// One erasure.
     pub fn get(&self, id: &str) -> Option<Erasure> {
         self.all.get(id.as_bytes()).map(unpack)
     }
 
-    /// The number of erasures.
     pub fn count(&self) -> usize {
         self.all.len()
     }

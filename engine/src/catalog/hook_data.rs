@@ -55,7 +55,6 @@ pub struct OfHook {
 }
 
 impl OfHook {
-    /// The number of records.
     pub fn record_count(&self) -> usize {
         self.records.len()
     }
@@ -270,7 +269,6 @@ impl HookData {
         self.0.remove(&(workspace.to_owned(), hook.to_owned()));
     }
 
-    /// The stored form.
     pub fn to_stored(&self) -> Vec<stored::CatalogHookData> {
         let each = self
             .all()

@@ -6,7 +6,7 @@ use sojourn_proto::stored::{CatalogHook, HookChange};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What addresses begin with, so that tools which look for secrets know them.
+/// The prefix of hook tokens, by which secret scanners can recognise them.
 const PREFIX: &str = "sjw_";
 const LETTERS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
@@ -14,13 +14,13 @@ const LETTERS: &[u8; 62] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmno
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Hooks {
     hooks: BTreeMap<(String, String), Arc<CatalogHook>>,
-    /// Empty: it was not made yet.
+    /// Empty until the key has been generated.
     pub(super) key: Vec<u8>,
 }
 
-/// What the cluster's key makes of some words; nobody without it can.
+/// The HMAC-SHA256 of `words` under the cluster's key.
 pub fn keyed(key: &[u8], words: &[&str]) -> [u8; 32] {
-    // any length is a key
+    // HMAC accepts keys of any length.
     let Ok(mut mac) = Hmac::<sha2::Sha256>::new_from_slice(key) else {
         return [0; 32];
     };
@@ -32,12 +32,11 @@ pub fn keyed(key: &[u8], words: &[&str]) -> [u8; 32] {
 }
 
 impl Hooks {
-    /// One by its name.
     pub fn get(&self, workspace: &str, name: &str) -> Option<&Arc<CatalogHook>> {
         self.hooks.get(&(workspace.to_owned(), name.to_owned()))
     }
 
-    /// Those of a workspace, by name.
+    /// A workspace's hooks, sorted by name.
     pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a Arc<CatalogHook>> {
         self.hooks
             .values()
@@ -48,12 +47,12 @@ impl Hooks {
         self.hooks.keys().map(|key| key.0.as_str())
     }
 
-    /// The secrets of hooks, and of links in e-mails, come from it; `None`: it was not made yet.
+    /// The key from which hook secrets and email links are derived; `None` until it has been generated.
     pub fn key(&self) -> Option<&[u8]> {
         Some(self.key.as_slice()).filter(|key| !key.is_empty())
     }
 
-    /// The last part of an address of a hook.
+    /// The last segment of a hook's URL.
     pub fn token(&self, hook: &CatalogHook, generation: u32) -> String {
         let generation = generation.to_string();
         let words = ["hook", &hook.workspace, &hook.name, &generation];
@@ -62,12 +61,12 @@ impl Hooks {
         format!("{PREFIX}{}", String::from_utf8_lossy(&letters))
     }
 
-    /// The secret that a hook's sender signs with, where it has none of its own.
+    /// The signing secret for a sender that does not supply its own.
     pub fn secret(&self, hook: &CatalogHook) -> [u8; 32] {
         keyed(&self.key, &["hook secret", &hook.workspace, &hook.name])
     }
 
-    /// The hook of an address, at this time in microseconds.
+    /// Finds the hook for which a token is valid at `now`, in microseconds.
     pub fn find(&self, token: &str, now: i64) -> Option<&Arc<CatalogHook>> {
         if self.key.is_empty() || !token.starts_with(PREFIX) {
             return None;

@@ -37,36 +37,32 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use tokio::sync::watch;
 
-/// What the catalog holds.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CatalogState {
-    /// The log index of the last change.
+    /// The log index of the last change that decisions depend on.
     pub position: u64,
-    /// The cluster's own facts, once it is bootstrapped.
+    /// The cluster's ID, shard count and format; `None` until this node has applied them.
     pub bootstrap: Option<stored::Bootstrap>,
     /// Journeys by (workspace, name).
     pub journeys: BTreeMap<(String, String), stored::CatalogJourney>,
     /// Endpoints by (workspace, name).
     pub endpoints: BTreeMap<(String, String), stored::PutEndpoint>,
-    /// Nodes, layout and the change under way. They have a position of their own: decisions do not depend on them.
+    /// Cluster membership. It has its own position, because decisions do not depend on it.
     pub cluster: ClusterState,
-    /// Drafts of journeys. Nothing is decided with them either, nor with the other texts.
+    /// Drafts of journeys, which do not affect decisions.
     pub drafts: Texts,
     /// The end of the catalog's audit chain, once it has a row. The rows are in the history.
     pub audit: Option<stored::AuditChain>,
-    /// Saved views, of which the same is true.
+    /// The console's saved views, which do not affect decisions.
     pub views: Views,
-    /// What people call types of signals.
+    /// Display names for signal types.
     pub titles: Titles,
     /// Path definitions.
     pub paths: PathDefinitions,
-    /// Their drafts.
     pub paths_drafts: Texts,
-    /// Dashboards.
     pub dashboards: Texts,
-    /// Their email schedules.
     pub dashboard_schedules: Texts,
-    /// Templates of e-mails.
+    /// Email templates.
     pub templates: Texts,
     /// For each definition, the fingerprint that `sojourn apply` recorded and its last editor.
     pub applied: Texts,
@@ -78,9 +74,8 @@ pub struct CatalogState {
     pub contact_policies: Texts,
     /// Integrations that were set up from presets.
     pub integrations: Texts,
-    /// Audiences.
     pub audiences: Texts,
-    /// When the cluster last began after a restore.
+    /// When the cluster last resumed after a restore.
     pub resumed: Option<stored::Resumed>,
     /// When the cluster adopted the corrected rules for reading values.
     pub corrected: Option<stored::Resumed>,
@@ -104,26 +99,22 @@ pub struct CatalogState {
     pub privacy_settings: Texts,
     /// Pauses of outgoing messages.
     pub sending: SendingPauses,
-    /// Batches.
     pub batches: Batches,
-    /// Broadcasts.
     pub broadcasts: Broadcasts,
-    /// Event streams.
     pub event_streams: EventStreams,
-    /// The changes to the suppression list that they deliver.
+    /// The changes to the suppression list that event streams deliver.
     pub suppression_feed: SuppressionFeed,
     /// Identity settings by workspace.
     pub identities: BTreeMap<String, stored::CatalogIdentity>,
     /// The places taken under entry rules with `at_most`.
     pub entry_caps: EntryCaps,
-    /// Signals to be sent when a restored cluster begins.
+    /// The signals to resend when a restored cluster resumes.
     pub repeats: Vec<stored::RepeatedSignal>,
     /// What a restore kept of the consent log.
     pub restored_consent: Option<Arc<stored::RestoredConsent>>,
 }
 
 impl CatalogState {
-    /// The texts of a kind.
     pub fn texts(&self, kind: TextKind) -> &Texts {
         match kind {
             TextKind::JourneyDraft => &self.drafts,
@@ -140,21 +131,21 @@ impl CatalogState {
     }
 }
 
-/// The catalog's machine.
+/// The catalog's Raft state machine.
 pub struct CatalogMachine {
-    /// Shared with its readers: it holds the text of every journey.
+    /// Readers share this instead of copying it, because it holds the text of every journey.
     state: Mutex<Arc<CatalogState>>,
     /// The checkpoint that is being restored.
     restoring: Mutex<CheckpointReader>,
     /// Counts the chunks read from checkpoints, which shows whether loading is making progress.
     pub loaded_chunks: AtomicU64,
-    /// Where the whole catalog is kept once more, for a node that lost its checkpoints.
+    /// Holds a second copy of the catalog, for a node that loses its checkpoints.
     pub(super) history: Arc<Store>,
     /// The latest changes to the suppression list, for the log beside the backups.
     pub(super) list_journal: Mutex<ListJournal>,
     /// The position of the last change.
     pub position: watch::Sender<u64>,
-    /// Nodes, layout and the change under way, whenever they change.
+    /// Watches the nodes, the layout and the membership change in progress.
     pub cluster: watch::Sender<Arc<ClusterState>>,
     /// The access state, whenever it changes.
     pub access: watch::Sender<Arc<AccessState>>,
@@ -191,7 +182,6 @@ impl CatalogMachine {
         self.cluster.send_replace(cluster);
     }
 
-    /// The state now.
     pub fn state(&self) -> Arc<CatalogState> {
         self.state.lock().clone()
     }

@@ -17,9 +17,7 @@ const HASH_BYTES: usize = 64 << 10;
 pub struct CatalogParts {
     /// Everything else. Its fields `suppressions` and `erasures` are empty.
     pub rest: stored::Catalog,
-    /// The suppression lists.
     pub suppressions: Suppressions,
-    /// The erasures.
     pub erasures: Erasures,
 }
 

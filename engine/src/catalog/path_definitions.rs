@@ -6,7 +6,7 @@ use sojourn_proto::stored::{CatalogPaths, CatalogPathsVersion, PathsChange};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Versions of one definition that are kept; the oldest go first.
+/// The number of versions kept per definition. The oldest are dropped first.
 pub const VERSIONS: usize = 100;
 
 /// All definitions, by (workspace, name).
@@ -14,17 +14,15 @@ pub const VERSIONS: usize = 100;
 pub struct PathDefinitions(BTreeMap<(String, String), Arc<CatalogPaths>>);
 
 impl PathDefinitions {
-    /// One by its name.
     pub fn get(&self, workspace: &str, name: &str) -> Option<&Arc<CatalogPaths>> {
         self.0.get(&(workspace.to_owned(), name.to_owned()))
     }
 
-    /// Those of a workspace, by name.
+    /// A workspace's definitions, sorted by name.
     pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a Arc<CatalogPaths>> {
         self.all().filter(move |paths| paths.workspace == workspace)
     }
 
-    /// Those of all workspaces.
     pub fn all(&self) -> impl Iterator<Item = &Arc<CatalogPaths>> {
         self.0.values()
     }

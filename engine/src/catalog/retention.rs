@@ -10,7 +10,6 @@ pub const HISTORY: &str = "history retention";
 /// A retention period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Period {
-    /// Its length.
     pub days: u32,
     /// The revision of its setting.
     pub revision: u64,

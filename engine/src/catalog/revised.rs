@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 type Key = (String, String);
 
-/// Texts by the name of what they are for.
+/// Saved texts, by workspace and name.
 pub type Texts = Revised<CatalogDraft>;
-/// Views of the console that somebody saved.
+/// The console's saved views.
 pub type Views = Revised<CatalogView>;
 
 /// Declares [`TextKind`] together with the list of its variants, so that the list cannot miss one.
@@ -30,9 +30,9 @@ macro_rules! text_kinds {
 }
 
 text_kinds! {
-    /// Drafts of journeys, one for each, published or not.
+    /// At most one draft per journey, whether or not the journey is published.
     JourneyDraft,
-    /// Drafts of path definitions, likewise.
+    /// At most one draft per path definition.
     PathsDraft,
     /// Dashboards.
     Dashboard,
@@ -69,13 +69,13 @@ impl TextKind {
     }
 }
 
-/// One of them, as it is stored.
+/// A stored item with a revision.
 pub trait Stored: Clone {
     /// Its workspace and its name.
     fn key(&self) -> Key;
-    /// Another one after each save.
+    /// Changes with every save.
     fn revision(&self) -> u64;
-    /// The same after a save at this log index.
+    /// Stamps the item with the details of a save, whose log index is its revision.
     fn saved(self, key: Key, revision: u64, at: i64, actor: String) -> Self;
 }
 
@@ -121,7 +121,7 @@ impl Stored for CatalogView {
     }
 }
 
-/// All of a kind, by (workspace, name). Cloning is cheap.
+/// All items of one kind, by workspace and name. Cloning is cheap.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Revised<T>(Arc<BTreeMap<Key, Arc<T>>>);
 
@@ -131,7 +131,7 @@ impl<T> Default for Revised<T> {
     }
 }
 
-/// Saves one, or deletes it, if it has the revision that is expected; 0: there is none.
+/// A save or deletion that requires the expected revision. Revision 0 means that the item must not exist.
 pub(super) struct Save<T> {
     pub key: Key,
     pub expected: u64,
@@ -149,12 +149,11 @@ impl From<DraftChange> for Save<CatalogDraft> {
 }
 
 impl<T: Stored> Revised<T> {
-    /// One by its name.
     pub fn get(&self, workspace: &str, name: &str) -> Option<&Arc<T>> {
         self.0.get(&(workspace.to_owned(), name.to_owned()))
     }
 
-    /// Those of a workspace, by name.
+    /// A workspace's items, sorted by name.
     pub fn of<'a>(&'a self, workspace: &'a str) -> impl Iterator<Item = &'a Arc<T>> {
         let all = self.0.iter();
         all.filter(move |(key, _)| key.0 == workspace)

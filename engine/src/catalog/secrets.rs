@@ -10,7 +10,6 @@ use std::sync::Arc;
 pub struct StoredSecrets(Arc<BTreeMap<(String, String), CatalogSecret>>);
 
 impl StoredSecrets {
-    /// Finds a secret.
     pub fn get(&self, workspace: &str, name: &str) -> Option<&CatalogSecret> {
         self.0.get(&(workspace.to_owned(), name.to_owned()))
     }

@@ -43,14 +43,12 @@ fn key(change: &StreamedSuppression) -> Vec<u8> {
 }
 
 impl SuppressionFeed {
-    /// Reads the stored form.
     pub fn from_stored(changes: &[StreamedSuppression]) -> SuppressionFeed {
         let mut feed = SuppressionFeed::default();
         changes.iter().for_each(|change| feed.put(change));
         feed
     }
 
-    /// The stored form.
     pub fn to_stored(&self) -> Vec<StreamedSuppression> {
         self.0.snapshot(|(_, value)| unpack(value)).collect()
     }

@@ -8,13 +8,12 @@ use std::collections::BTreeMap;
 pub struct Titles(BTreeMap<String, BTreeMap<String, String>>);
 
 impl Titles {
-    /// Those of a workspace, by type.
+    /// A workspace's signal types and their titles, sorted by type.
     pub fn of(&self, workspace: &str) -> impl Iterator<Item = (&str, &str)> {
         let all = self.0.get(workspace).into_iter().flatten();
         all.map(|(kind, title)| (kind.as_str(), title.as_str()))
     }
 
-    /// That of a type.
     pub fn get(&self, workspace: &str, kind: &str) -> Option<&str> {
         Some(self.0.get(workspace)?.get(kind)?)
     }

@@ -31,17 +31,16 @@ use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, HashSet};
 use std::sync::{Arc, LazyLock};
 
-// Published texts are compiled here again at every start, by the checks of this build. See the remark on published versions in
-// `journey/src/language/compile.rs` before you make a check stricter.
+// Every start recompiles the published texts with this build's checks. Before you make a check stricter, read the note on
+// published versions in `journey/src/language/compile.rs`.
 
 /// All workspaces at one position.
 #[derive(Debug, Default)]
 pub struct View {
     /// The console's URL on this node, for `execution.url`.
     pub console_url: String,
-    /// The position.
     pub position: u64,
-    /// The cluster was restored and has not begun.
+    /// Whether the cluster was restored and has not been resumed. Until then, nothing moves or is sent.
     pub suspended: bool,
     /// From the backup to the end of the hold, if the cluster was restored with a hold and has been released.
     pub restore_gap: Option<(Time, Time)>,
@@ -61,7 +60,6 @@ pub struct View {
     pub selections: BTreeMap<u64, Arc<Selection>>,
 }
 
-/// One workspace.
 #[derive(Debug, Default)]
 pub struct WorkspaceView {
     /// Journeys by name.
@@ -141,16 +139,14 @@ impl WorkspaceView {
     }
 }
 
-/// One journey.
 #[derive(Debug)]
 pub struct JourneyView {
-    /// Its name.
     pub name: String,
     /// Whether it takes signals and entries.
     pub state: JourneyState,
     /// How it treats entries during and after a deactivation.
     pub pause: Pause,
-    /// It is in no list.
+    /// Deleted journeys are hidden from lists.
     pub deleted: bool,
     /// The live version.
     pub live: u32,
@@ -160,28 +156,23 @@ pub struct JourneyView {
     pub versions: BTreeMap<u32, Arc<VersionView>>,
 }
 
-/// One version.
 #[derive(Debug)]
 pub struct VersionView {
-    /// Its number.
     pub version: u32,
     /// The author's text.
     pub text: String,
-    /// Its SHA-256.
     pub sha256: Vec<u8>,
-    /// When it was published, microseconds.
+    /// When it was published, in microseconds.
     pub at: i64,
-    /// By whom.
     pub actor: String,
-    /// Why.
     pub note: String,
-    /// A test file that belongs to it; empty: none.
+    /// The version's test file, or an empty string.
     pub tests: String,
-    /// It is in no list.
+    /// Deleted versions are hidden from lists.
     pub deleted: bool,
     /// Whether its texts are Liquid.
     pub liquid: bool,
-    /// Compiled; or why this build of Sojourn cannot compile it.
+    /// The compiled version, or the reason why this build cannot compile it.
     pub compiled: Result<Arc<Compiled>, String>,
 }
 
@@ -212,7 +203,7 @@ impl JourneyView {
 }
 
 impl View {
-    /// The view of a state; versions that the old view has compiled are taken from it.
+    /// Builds the view of a state, reusing the versions that `old` has compiled.
     pub fn build(state: &CatalogState, old: &View) -> View {
         let mut view = View {
             position: state.position,
@@ -414,7 +405,7 @@ fn compile(
     (time_zone, locale): &(String, String),
     version: &stored::CatalogVersion,
 ) -> Result<Arc<Compiled>, String> {
-    // endpoints and templates were checked when it was published
+    // Endpoints and templates were checked when the version was published.
     let known = Known {
         syntax: match version.liquid {
             true => Syntax::Liquid,
@@ -491,7 +482,7 @@ fn journey_view(
     }
 }
 
-/// From the wire's number; what is not known is active.
+/// Converts a protobuf enum value. Unknown values count as active.
 pub fn state_from(state: u32) -> JourneyState {
     match v1::JourneyState::try_from(state as i32) {
         Ok(v1::JourneyState::Held) => JourneyState::Held,
@@ -503,7 +494,6 @@ pub fn state_from(state: u32) -> JourneyState {
     }
 }
 
-/// To the wire.
 pub fn state_to(state: JourneyState) -> v1::JourneyState {
     match state {
         JourneyState::Active => v1::JourneyState::Active,

@@ -84,7 +84,6 @@ pub struct Quorum {
 /// The last confirmed time of a node's previous process.
 #[derive(Clone, Copy, Debug)]
 pub struct Remembered {
-    /// That time.
     pub time: Time,
     /// The steady clock at that time, unless the machine has rebooted since.
     pub steady: Option<Span>,

@@ -11,7 +11,7 @@ use sojourn_journey::why::{Explanation, Waiting, Way};
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
-/// The state of an execution's journey, as a word; empty while it is active.
+/// The name of a journey's state; empty if it is active.
 pub fn state_to(state: JourneyState) -> &'static str {
     match state {
         JourneyState::Active => "",
@@ -21,7 +21,6 @@ pub fn state_to(state: JourneyState) -> &'static str {
     }
 }
 
-/// An execution, as shown.
 pub fn execution_to(workspace: &str, e: &Execution, journey: JourneyState) -> v1::Execution {
     let id = e.id(workspace);
     let values = |map: &BTreeMap<String, sojourn_journey::value::Value>| {
@@ -98,7 +97,6 @@ pub fn execution_to(workspace: &str, e: &Execution, journey: JourneyState) -> v1
     }
 }
 
-/// A problem, as shown.
 pub fn problem_to(p: &Problem) -> v1::Problem {
     v1::Problem {
         path: p.path.clone(),
@@ -122,14 +120,13 @@ pub fn problem_to(p: &Problem) -> v1::Problem {
     }
 }
 
-/// An explanation, as shown.
 pub fn why_to(
     workspace: &str,
     e: &Execution,
     journey: JourneyState,
     why: &Explanation,
 ) -> v1::WhyResponse {
-    // what the ways out wait for counts once the journey is active again
+    // Transitions can fire only once the journey is active again.
     let summary = match journey {
         JourneyState::Active | JourneyState::Draining => why.text.clone(),
         JourneyState::Held => format!(

@@ -16,7 +16,7 @@ use sojourn_journey::trace_parent::TraceParent;
 use sojourn_proto::v1;
 use v1::event as wire;
 
-/// To the wire, with its number and times.
+/// Converts an event for the API, including its number and times.
 pub fn event_to(event: &Event) -> v1::Event {
     v1::Event {
         number: event.number,
@@ -26,7 +26,7 @@ pub fn event_to(event: &Event) -> v1::Event {
     }
 }
 
-/// To a stored part: number and times are stored once, in the part and the decision.
+/// Converts an event for storage. Its number and times are left out, because the part and the decision have them.
 pub fn event_to_stored(event: &Event) -> v1::Event {
     v1::Event {
         number: 0,
@@ -36,7 +36,6 @@ pub fn event_to_stored(event: &Event) -> v1::Event {
     }
 }
 
-/// From a stored part.
 pub fn event_from_stored(
     event: v1::Event,
     number: u64,
@@ -396,7 +395,6 @@ fn timer_ref(visit: u32, place: &str, round: u32) -> wire::TimerRef {
     }
 }
 
-/// To the wire.
 pub fn by_to(by: &By) -> v1::By {
     v1::By {
         actor: by.actor.clone(),
@@ -404,7 +402,6 @@ pub fn by_to(by: &By) -> v1::By {
     }
 }
 
-/// From the wire.
 pub fn by_from(by: v1::By) -> By {
     By {
         actor: by.actor,
@@ -452,7 +449,6 @@ fn unknown(what: &'static str, number: i32) -> Unreadable {
     }
 }
 
-/// To the wire.
 pub fn status_to(status: Status) -> v1::Status {
     match status {
         Status::Active => v1::Status::Active,
@@ -464,7 +460,6 @@ pub fn status_to(status: Status) -> v1::Status {
     }
 }
 
-/// From the wire.
 pub fn status_from(status: i32) -> Result<Status, Unreadable> {
     Ok(match v1::Status::try_from(status) {
         Ok(v1::Status::Active) => Status::Active,
@@ -477,7 +472,6 @@ pub fn status_from(status: i32) -> Result<Status, Unreadable> {
     })
 }
 
-/// To the wire.
 pub fn timer_to(timer: &Timer) -> v1::Timer {
     let kind = match timer.kind {
         TimerKind::Absent => v1::TimerKind::Absent,
@@ -500,7 +494,6 @@ pub fn timer_to(timer: &Timer) -> v1::Timer {
     }
 }
 
-/// From the wire.
 pub fn timer_from(timer: v1::Timer) -> Result<Timer, Unreadable> {
     let kind = match v1::TimerKind::try_from(timer.kind) {
         Ok(v1::TimerKind::Absent) => TimerKind::Absent,
@@ -524,7 +517,6 @@ pub fn timer_from(timer: v1::Timer) -> Result<Timer, Unreadable> {
     })
 }
 
-/// To the wire.
 pub fn action_to(action: &Action) -> v1::Action {
     v1::Action {
         place: action.place.clone(),
@@ -537,10 +529,7 @@ pub fn action_to(action: &Action) -> v1::Action {
     }
 }
 
-/// From the wire.
-///
-/// # Errors
-/// A kind that this version does not know.
+/// Fails if this release does not know the action's kind.
 pub fn action_from(action: v1::Action) -> Result<Action, Unreadable> {
     let kind = ActionKind::named(&action.kind).ok_or_else(|| Unreadable {
         what: "an action",

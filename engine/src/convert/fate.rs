@@ -3,7 +3,6 @@
 use sojourn_journey::receipt::Fate;
 use sojourn_proto::v1;
 
-/// To the wire.
 pub fn fate_to(fate: &Fate) -> v1::Fate {
     use v1::fate as w;
     let fate = match fate {

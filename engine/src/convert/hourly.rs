@@ -4,7 +4,7 @@ use sojourn_journey::tally::hourly::{HourCounts, Hourly, JourneyHours};
 use sojourn_journey::time::Time;
 use sojourn_proto::stored;
 
-/// To the stored form, which is absent until counting starts.
+/// Returns `None` until counting starts.
 pub fn hourly_to(hourly: &Hourly) -> Option<stored::HourlyCounters> {
     Some(stored::HourlyCounters {
         since: hourly.since?.0,
@@ -12,7 +12,6 @@ pub fn hourly_to(hourly: &Hourly) -> Option<stored::HourlyCounters> {
     })
 }
 
-/// From the stored form.
 pub fn hourly_from(stored: Option<stored::HourlyCounters>) -> Hourly {
     stored.map_or_else(Hourly::default, |stored| Hourly {
         since: Some(Time(stored.since)),

@@ -48,7 +48,6 @@ pub fn packed_from(packed: &[u8]) -> Result<CustomerState, Unreadable> {
     need(unpack(packed)?.pop(), "the customer of a merge")
 }
 
-/// To its stored form.
 pub fn origin_to(origin: Option<&Origin>) -> Option<stored::Origin> {
     origin.map(|origin| stored::Origin {
         key: Some(identifier_to(&origin.key)),
@@ -56,7 +55,6 @@ pub fn origin_to(origin: Option<&Origin>) -> Option<stored::Origin> {
     })
 }
 
-/// From its stored form.
 pub fn origin_from(origin: Option<stored::Origin>) -> Result<Option<Box<Origin>>, Unreadable> {
     let Some(stored::Origin { key, run }) = origin else {
         return Ok(None);
@@ -71,13 +69,11 @@ pub fn merge_to(key: &Identifier, revision: u64) -> stored::MergeId {
     stored::MergeId { key, revision }
 }
 
-/// From its stored form.
 pub fn merge_from(merge: Option<stored::MergeId>) -> Result<(Identifier, u64), Unreadable> {
     let merge = need(merge, "the ID of a merge")?;
     Ok((required(merge.key)?, merge.revision))
 }
 
-/// To its stored form.
 pub fn cause_to(cause: &LinkCause) -> stored::LinkCause {
     let mut to = stored::LinkCause::default();
     match cause.clone() {
@@ -94,7 +90,6 @@ pub fn cause_to(cause: &LinkCause) -> stored::LinkCause {
     to
 }
 
-/// From its stored form.
 pub fn cause_from(cause: Option<stored::LinkCause>) -> LinkCause {
     let stored::LinkCause { signal, manual } = cause.unwrap_or_default();
     match (signal, manual) {
@@ -108,7 +103,6 @@ pub fn cause_from(cause: Option<stored::LinkCause>) -> LinkCause {
     }
 }
 
-/// To its stored form.
 pub fn link_to(link: &Link) -> stored::Link {
     stored::Link {
         identifier: Some(identifier_to(&link.identifier)),
@@ -119,7 +113,6 @@ pub fn link_to(link: &Link) -> stored::Link {
     }
 }
 
-/// From its stored form.
 pub fn link_from(link: stored::Link) -> Result<Link, Unreadable> {
     Ok(Link {
         identifier: required(link.identifier)?,
@@ -130,7 +123,6 @@ pub fn link_from(link: stored::Link) -> Result<Link, Unreadable> {
     })
 }
 
-/// To its stored form.
 pub fn conflict_to(conflict: &Conflict) -> stored::LinkConflict {
     stored::LinkConflict {
         identifier: Some(identifier_to(&conflict.identifier)),
@@ -140,7 +132,6 @@ pub fn conflict_to(conflict: &Conflict) -> stored::LinkConflict {
     }
 }
 
-/// From their stored form.
 pub fn conflicts_from(list: Vec<stored::LinkConflict>) -> Result<Vec<Conflict>, Unreadable> {
     all(list, |conflict| {
         Ok(Conflict {
@@ -152,7 +143,6 @@ pub fn conflicts_from(list: Vec<stored::LinkConflict>) -> Result<Vec<Conflict>, 
     })
 }
 
-/// To their stored form.
 pub fn latest_to(latest: &BTreeMap<String, Latest>) -> Vec<stored::LatestValue> {
     let convert = |(name, latest): (&String, &Latest)| stored::LatestValue {
         name: name.clone(),
@@ -163,7 +153,6 @@ pub fn latest_to(latest: &BTreeMap<String, Latest>) -> Vec<stored::LatestValue> 
     latest.iter().map(convert).collect()
 }
 
-/// From their stored form.
 pub fn latest_from(list: Vec<stored::LatestValue>) -> BTreeMap<String, Latest> {
     let convert = |latest: stored::LatestValue| {
         let (value, occurred) = (latest.value, Time(latest.occurred));
@@ -180,7 +169,7 @@ pub fn latest_from(list: Vec<stored::LatestValue>) -> BTreeMap<String, Latest> {
     list.into_iter().map(convert).collect()
 }
 
-/// To their stored form; `None` if there are none.
+/// Returns `None` if there are no links.
 pub fn links_to(links: &Links) -> Option<stored::CustomerLinks> {
     (!links.is_empty()).then(|| stored::CustomerLinks {
         linked: links.linked.iter().map(link_to).collect(),
@@ -190,7 +179,6 @@ pub fn links_to(links: &Links) -> Option<stored::CustomerLinks> {
     })
 }
 
-/// From their stored form.
 pub fn links_from(links: Option<stored::CustomerLinks>) -> Result<Links, Unreadable> {
     let Some(links) = links else {
         return Ok(Links::default());
@@ -203,7 +191,7 @@ pub fn links_from(links: Option<stored::CustomerLinks>) -> Result<Links, Unreada
     })
 }
 
-/// To its stored form; `None` if the record has never taken a step.
+/// Returns `None` if the record has never taken a step of a merge.
 pub fn record_to(record: &Record) -> Option<stored::LinkRecord> {
     if record.revision == 0 {
         return None;
@@ -232,7 +220,6 @@ pub fn record_to(record: &Record) -> Option<stored::LinkRecord> {
     Some(to)
 }
 
-/// From its stored form.
 pub fn record_from(record: Option<stored::LinkRecord>) -> Result<Record, Unreadable> {
     let Some(record) = record else {
         return Ok(Record::default());

@@ -50,7 +50,6 @@ fn flags(entry: &Membership) -> u8 {
     (u8::from(entry.member) * MEMBER) | (u8::from(entry.announced) * ANNOUNCED) | (cause << 4)
 }
 
-/// Converts to the stored form.
 pub fn memberships_to(memberships: &Memberships) -> stored::Memberships {
     let record = memberships.record();
     let relative = |time: Time| time.0.wrapping_sub(record.at.0);

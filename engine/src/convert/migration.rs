@@ -9,7 +9,6 @@ use sojourn_journey::time::Time;
 use sojourn_proto::v1::event::migrated as wire;
 use sojourn_proto::{stored, v1};
 
-/// From the wire.
 pub fn migration_from(migration: &v1::Migration) -> Migration {
     Migration {
         from: migration.from_version,

@@ -10,29 +10,29 @@ use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
-/// One wrong field and what is expected of it.
+/// A validation error in one field.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The field: `signal.identifiers[0].value`.
+    /// The field's path, such as `signal.identifiers[0].value`.
     pub field: String,
     /// What is wrong and what is expected.
     pub description: String,
 }
 
-/// A signal that was checked: for the rules, for the record, and the hash of its content.
+/// A validated signal.
 pub struct Checked {
-    /// For the rules.
+    /// The parsed form, which the rules use.
     pub signal: Signal,
-    /// For the record: as sent, with normalised identifiers.
+    /// The form that is recorded: as sent, with normalised identifiers.
     pub sent: v1::Signal,
     /// xxh3-64 of its content.
     pub content: u64,
 }
 
-/// Earliest and latest time that a signal may give: years 1 to 9999 of RFC 3339.
+/// The valid range of a signal's time: RFC 3339's years 1 to 9999.
 const TIME_RANGE: std::ops::RangeInclusive<i64> = -62_135_596_800_000_000..=253_402_300_799_999_999;
 
-/// Checks a signal from outside.
+/// Validates an incoming signal.
 pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     let mut wrong = Vec::new();
     let mut add = |field: &str, description: String| {
@@ -148,7 +148,7 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     };
     if let Err(more) = signal.check() {
         for (field, why) in more {
-            // wrong identifiers were named one by one
+            // Invalid identifiers have already been reported individually.
             let named = field == "identifiers"
                 && wrong
                     .iter()
@@ -177,7 +177,8 @@ pub fn signal_from(mut sent: v1::Signal) -> Result<Checked, Vec<Violation>> {
     })
 }
 
-/// A hash of what a signal says, its id and trace aside. Stored: its order and framing stay as they are.
+/// Hashes a signal's content, without its ID and trace context. The hash is stored, so the order and framing must not
+/// change.
 fn content(sent: &v1::Signal) -> u64 {
     // Hashing one buffer is faster than feeding a streaming hasher many small pieces.
     let mut framed = Vec::with_capacity(sent.data.len() + sent.attributes.len() + 256);
@@ -217,7 +218,7 @@ pub fn trace_to(trace: Option<&TraceParent>) -> String {
     trace.map(TraceParent::to_string).unwrap_or_default()
 }
 
-/// A signal as it is stored (one that waits for a hold to end).
+/// Converts a signal that is queued during a hold to its stored form.
 pub fn signal_to(signal: &Signal) -> v1::Signal {
     let json = |map: &BTreeMap<String, Value>| {
         if map.is_empty() {
@@ -247,7 +248,7 @@ pub fn signal_to(signal: &Signal) -> v1::Signal {
     }
 }
 
-/// From its stored form, where everything was checked before.
+/// Reads a stored signal, which has already been validated.
 pub fn signal_from_stored(sent: v1::Signal) -> Result<Signal, Unreadable> {
     let object = |bytes: &[u8]| {
         object(bytes).map_err(|why| Unreadable {

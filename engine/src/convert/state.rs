@@ -59,7 +59,7 @@ fn named_from(list: Vec<stored::Named>) -> Result<BTreeMap<String, Value>, Unrea
         .collect()
 }
 
-/// To its stored form. The customer key is not repeated: it is in the customer.
+/// Omits the customer key, which the enclosing record has.
 pub fn execution_to(e: &Execution) -> stored::Execution {
     stored::Execution {
         journey: e.journey.clone(),
@@ -120,7 +120,6 @@ pub fn execution_to(e: &Execution) -> stored::Execution {
     }
 }
 
-/// From its stored form.
 pub fn execution_from(
     e: stored::Execution,
     customer: &Identifier,
@@ -266,7 +265,6 @@ fn failed_from(f: stored::Failed) -> Result<Failed, Unreadable> {
     })
 }
 
-/// To its stored form.
 pub fn run_to(run: &Run) -> stored::Run {
     stored::Run {
         journey: run.journey.clone(),
@@ -305,7 +303,7 @@ fn run_from(run: stored::Run) -> Result<Run, Unreadable> {
     })
 }
 
-/// Fills a stored customer with the record's part of it.
+/// Copies a `Customer` into the matching fields of its stored state.
 pub fn customer_to(customer: &Customer, into: &mut stored::CustomerState) {
     into.key = Some(identifier_to(&customer.key));
     into.identifiers = customer
@@ -326,7 +324,7 @@ pub fn customer_to(customer: &Customer, into: &mut stored::CustomerState) {
     into.early = customer.early.iter().map(early_to).collect();
 }
 
-/// The record's part of a stored customer.
+/// Takes the `Customer` out of its stored state.
 pub fn customer_from(from: &mut stored::CustomerState) -> Result<Customer, Unreadable> {
     let key = identifier_from(need(from.key.take(), "the key of a customer")?);
     let others = std::mem::take(&mut from.identifiers);
@@ -408,7 +406,7 @@ fn attributes_from(
         .collect()
 }
 
-/// To its stored form; nothing when nothing changed.
+/// Returns `None` if nothing changed.
 pub fn change_to(change: &CustomerChange) -> Option<stored::CustomerChange> {
     if change.is_empty() {
         return None;
@@ -429,10 +427,9 @@ pub fn change_to(change: &CustomerChange) -> Option<stored::CustomerChange> {
     })
 }
 
-/// From its stored form.
 pub fn change_from(change: stored::CustomerChange) -> Result<CustomerChange, Unreadable> {
     Ok(CustomerChange {
-        // reported to the sender once; not part of the record
+        // This is only reported to the sender, and is not stored.
         left_out: Vec::new(),
         identifiers: change
             .identifiers
@@ -515,7 +512,8 @@ mod tests {
             message: "action failed at attempt 8: 503".into(),
             action: Some(1),
         };
-        // 1 is owed under a new key, 2 under its own, 3 has failed again under a new one, 4 failed
+        // Action 1 is pending under a new key and 2 under its original one. 3 has failed again under a new key, and 4 has
+        // failed.
         let happened = [
             started,
             action(0),

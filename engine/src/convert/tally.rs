@@ -9,7 +9,6 @@ use sojourn_journey::tally::{
 use sojourn_proto::stored;
 use std::collections::BTreeMap;
 
-/// To the stored form.
 pub fn tally_to(tally: &Tally) -> Vec<stored::JourneyCounters> {
     tally
         .0
@@ -81,10 +80,7 @@ pub fn tally_to(tally: &Tally) -> Vec<stored::JourneyCounters> {
         .collect()
 }
 
-/// From the stored form.
-///
-/// # Errors
-/// A status that this version does not know.
+/// Fails if this release does not know a status.
 pub fn tally_from(list: Vec<stored::JourneyCounters>) -> Result<Tally, Unreadable> {
     let mut all = BTreeMap::new();
     for c in list {
@@ -178,7 +174,6 @@ fn message_from(stored: stored::MessageCounter) -> (String, MessageTally) {
     (stored.place, counts)
 }
 
-/// Converts an open or click to its stored form.
 pub fn engagement_to(engagement: &Engagement) -> stored::Engagement {
     stored::Engagement {
         journey: engagement.journey.clone(),
@@ -192,7 +187,6 @@ pub fn engagement_to(engagement: &Engagement) -> stored::Engagement {
     }
 }
 
-/// Converts an open or click from its stored form.
 pub fn engagement_from(stored: stored::Engagement) -> Engagement {
     Engagement {
         journey: stored.journey,

@@ -11,9 +11,8 @@ use sojourn_journey::testfile::{Cause, Next, NextSignal, TrialDecision, TriedSte
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 
-/// One step.
 pub fn step_to(workspace: &str, step: TriedStep<'_>) -> v1::TriedStep {
-    // every execution of a step is one of its customer's
+    // All of a step's executions belong to its customer.
     let customer = step
         .entries
         .iter()
@@ -49,7 +48,7 @@ pub fn step_to(workspace: &str, step: TriedStep<'_>) -> v1::TriedStep {
     }
 }
 
-/// What could come next.
+/// Converts the possible next steps.
 pub fn next_to(workspace: &str, next: &Next) -> v1::TriedNext {
     let signal = |signal: &NextSignal| v1::NextSignal {
         r#type: signal.kind.clone(),

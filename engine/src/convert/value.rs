@@ -7,7 +7,6 @@ use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use v1::value::Kind;
 
-/// To the wire.
 pub fn value_to(value: &Value) -> v1::Value {
     let kind = match value {
         Value::Null => Kind::Null(0),
@@ -28,7 +27,6 @@ pub fn value_to(value: &Value) -> v1::Value {
     v1::Value { kind: Some(kind) }
 }
 
-/// From the wire.
 pub fn value_from(value: v1::Value) -> Result<Value, Unreadable> {
     Ok(match need(value.kind, "a value")? {
         Kind::Null(_) => Value::Null,
@@ -54,7 +52,6 @@ pub fn value_from(value: v1::Value) -> Result<Value, Unreadable> {
     })
 }
 
-/// To the wire.
 pub fn identifier_to(identifier: &Identifier) -> v1::Identifier {
     v1::Identifier {
         name: identifier.name.clone(),
@@ -62,7 +59,7 @@ pub fn identifier_to(identifier: &Identifier) -> v1::Identifier {
     }
 }
 
-/// From a stored message, where it is normalised already.
+/// Reads a stored identifier, which is already normalised.
 pub fn identifier_from(identifier: v1::Identifier) -> Identifier {
     Identifier {
         name: identifier.name,

@@ -39,7 +39,6 @@ impl Mentions {
         }
     }
 
-    /// Whether there is no record.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

@@ -29,7 +29,6 @@ impl CustomerState {
         self.customer.key.name.is_empty()
     }
 
-    /// The record's ID.
     pub fn id(&self) -> RecordId {
         RecordId::of(&self.workspace, &self.customer.key)
     }

@@ -5,31 +5,27 @@ use prost::Message;
 use sojourn_proto::stored;
 use std::collections::VecDeque;
 
-/// A piece is filled up to about this many bytes.
+/// The target size of a piece.
 pub(super) const PIECE_BYTES: usize = 256 << 10;
-/// No piece has more.
+/// The maximum size of a piece.
 const PIECE_MAX: usize = 1 << 20;
-/// No item has more: a decision is the largest.
+/// The maximum size of an item. Decisions are the largest.
 const ITEM_MAX: usize = 32 << 20;
 /// A piece starts with this format byte, followed by the checksum of the rest.
 const FORMAT: u8 = 1;
 const HEAD: usize = 5;
 
-/// The bytes of a piece.
 pub(super) fn encode(piece: &stored::HistoryPiece) -> Vec<u8> {
     let mut out = Vec::with_capacity(HEAD + piece.encoded_len());
     out.extend_from_slice(&[FORMAT, 0, 0, 0, 0]);
-    // encoding into a Vec cannot fail: it grows
+    // Encoding into a `Vec` cannot fail.
     piece.encode(&mut out).unwrap_or_default();
     let crc = crc32c::crc32c(&out[HEAD..]);
     out[1..HEAD].copy_from_slice(&crc.to_be_bytes());
     out
 }
 
-/// A piece from its bytes.
-///
-/// # Errors
-/// A text that says what they are instead.
+/// Decodes a piece, and verifies its format and checksum.
 pub(super) fn decode(bytes: &[u8]) -> Result<stored::HistoryPiece, String> {
     if bytes.len() > PIECE_MAX {
         return Err(format!(
@@ -71,7 +67,7 @@ pub(super) struct Packing {
 }
 
 impl Packing {
-    /// What comes behind the log index `after`, up to `up_to`.
+    /// Starts the pieces for the log indexes after `after`, up to and including `up_to`.
     pub(super) fn new(shard: u16, after: u64, up_to: u64) -> Packing {
         Packing {
             shard,
@@ -83,7 +79,6 @@ impl Packing {
         }
     }
 
-    /// Adds an item.
     pub(super) fn push(&mut self, item: stored::history_item::Item) {
         let item = stored::HistoryItem { item: Some(item) };
         let bytes = Bytes::from(item.encode_to_vec());
@@ -118,7 +113,7 @@ impl Packing {
                 break;
             }
             self.bytes -= item.len();
-            // its length and tag, too: many small ones would make a piece too large
+            // Count the tag and length too, or many small items would overfill the piece.
             room = room.saturating_sub(item.len() + 6);
             piece.items.push(item);
         }
@@ -130,18 +125,18 @@ impl Packing {
     }
 }
 
-/// Takes pieces in order, and gives their items.
+/// Reassembles items from consecutive pieces.
 pub(super) struct Unpacking {
-    /// The log index behind which it begins.
+    /// The transfer starts after this log index.
     pub(super) after: u64,
-    /// The log index that it goes up to.
+    /// The last log index in the transfer.
     pub(super) up_to: u64,
     next: u64,
     open: Option<Vec<u8>>,
 }
 
 impl Unpacking {
-    /// Begins with what the first piece says.
+    /// Takes the transfer's range from its first piece.
     pub(super) fn new(first: &stored::HistoryPiece) -> Unpacking {
         Unpacking {
             after: first.after,
@@ -151,15 +146,15 @@ impl Unpacking {
         }
     }
 
-    /// Whether an item is still open.
+    /// Whether an item continues in the next piece.
     pub(super) fn is_open(&self) -> bool {
         self.open.is_some()
     }
 
-    /// The items that are complete with this piece.
+    /// Returns the items that this piece completes.
     ///
     /// # Errors
-    /// A text: it is not the next one, or its items are none.
+    /// The piece is out of order, or an item is malformed.
     pub(super) fn take(
         &mut self,
         piece: stored::HistoryPiece,
@@ -251,7 +246,7 @@ mod tests {
         items().into_iter().for_each(|item| packing.push(item));
         let bytes = packing.next().expect("a piece");
         assert!(packing.next().is_none());
-        // format, check sum; shard, after and up to; then each item
+        // The format, checksum, shard, `after` and `up_to`, followed by the items.
         let golden = concat!(
             "01ee815d8b",
             "080318c801209003",

@@ -15,39 +15,38 @@ use fjall::{
 use std::ops::RangeBounds;
 use std::sync::Arc;
 
-/// A whole store of keys and values.
 pub(super) enum Db {
     Fjall(Database),
     Memory(Arc<Memory>),
 }
 
-/// One space of keys.
+/// A keyspace.
 #[derive(Clone)]
 pub(super) enum Space {
     Fjall(Keyspace),
     Memory(Arc<Memory>, Arc<str>),
 }
 
-/// Changes that are made together or not at all.
+/// An atomic batch of writes.
 pub(super) enum Batch {
     Fjall(fjall::OwnedWriteBatch, Database),
     Memory(Arc<Memory>, Vec<memory::Change>),
 }
 
-/// Everything as it was at one moment.
+/// A consistent view of all keyspaces.
 pub(super) enum Snapshot {
     Fjall(fjall::Snapshot),
     Memory(memory::Tables),
 }
 
-/// Keys and values, rising.
+/// An iterator over rows in key order.
 pub(super) enum Rows {
     Fjall(fjall::Iter),
     Memory(std::vec::IntoIter<KvPair>),
 }
 
 impl Db {
-    /// Opens a space, made if it is not there. It is durable at once.
+    /// Opens a keyspace, or creates it durably.
     pub(super) fn space(
         &self,
         name: &str,
@@ -59,7 +58,7 @@ impl Db {
         }
     }
 
-    /// Removes a space, durably.
+    /// Deletes a keyspace durably.
     pub(super) fn drop_space(&self, space: Space) -> Result<()> {
         match (self, space) {
             (Db::Fjall(db), Space::Fjall(space)) => db.delete_keyspace(space),
@@ -67,12 +66,12 @@ impl Db {
                 memory.drop_space(&name);
                 Ok(())
             }
-            // a space belongs to the store that gave it
+            // The keyspace belongs to another store.
             (Db::Memory(_), Space::Fjall(_)) => Err(fjall::Error::KeyspaceDeleted),
         }
     }
 
-    /// Bytes in memory that are in no table yet.
+    /// The bytes that have not been flushed to tables.
     pub(super) fn buffered_bytes(&self) -> u64 {
         match self {
             Db::Fjall(db) => db.write_buffer_size(),
@@ -98,7 +97,7 @@ impl Db {
         }
     }
 
-    /// Everything that was committed is durable.
+    /// Makes all committed batches durable.
     pub(super) fn sync(&self) -> Result<()> {
         match self {
             Db::Fjall(db) => db.persist(PersistMode::SyncAll),
@@ -113,7 +112,6 @@ impl Db {
         }
     }
 
-    /// Bytes on disk.
     pub(super) fn disk_bytes(&self) -> Result<u64> {
         match self {
             Db::Fjall(db) => db.disk_space(),
@@ -157,7 +155,6 @@ impl Space {
         }
     }
 
-    /// Bytes on disk.
     pub(super) fn disk_bytes(&self) -> u64 {
         match self {
             Space::Fjall(space) => space.disk_space(),
@@ -173,7 +170,7 @@ impl Space {
         }
     }
 
-    /// Begins to move what is in memory to a table.
+    /// Starts flushing the memtable.
     pub(super) fn start_flush(&self) -> Result<()> {
         match self {
             Space::Fjall(space) => space.rotate_memtable().map(drop),
@@ -232,7 +229,7 @@ impl Batch {
         self.len() == 0
     }
 
-    /// Makes the changes; durable with the next [`Db::sync`], after all that was committed before.
+    /// Applies the batch. Batches become durable in commit order, by the next [`Db::sync`].
     pub(super) fn commit(self) -> Result<()> {
         match self {
             Batch::Fjall(batch, db) => {
@@ -304,7 +301,7 @@ impl Snapshot {
 }
 
 impl Rows {
-    /// The next key alone.
+    /// The next key, without its value.
     pub(super) fn next_key(&mut self) -> Result<Option<UserKey>> {
         match self {
             Rows::Fjall(rows) => rows.next().map(fjall::Guard::key).transpose(),

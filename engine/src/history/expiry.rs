@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 const EXPIRED: u8 = 3;
 
 impl Record {
-    /// Whether all that came before it of its customer is past its retention.
+    /// Whether this decision expires all of its customer's earlier history.
     pub fn is_expiry(&self) -> bool {
         self.ending().leave.is_some_and(|leave| leave.expires)
     }
@@ -75,7 +75,8 @@ impl Store {
         }
     }
 
-    /// Deletes what is noted, each customer at once. Not synced: a note that comes back is followed again.
+    /// Deletes the history that is noted as expired, atomically per customer. This needs no sync, because a note that
+    /// survives a crash is processed again.
     pub(crate) fn delete_expired(&self, shard: u16) -> Result<(), Damaged> {
         let writer = self.writer(shard);
         let _writer = writer.lock();

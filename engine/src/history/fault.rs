@@ -45,7 +45,7 @@ impl fmt::Display for Damaged {
 }
 
 impl Damaged {
-    /// What the operator can do.
+    /// Advice for the operator.
     pub fn todo(&self) -> &'static str {
         match self.kind {
             Kind::Damaged => {
@@ -62,15 +62,15 @@ impl Damaged {
         }
     }
 
-    /// What was being done, and what was found.
+    /// Describes the operation and its error.
     pub fn what(&self) -> String {
         format!("{}: {}", self.doing, self.why)
     }
 }
 
-/// Guards the calls of one store, and remembers what makes it unusable.
+/// Wraps a store's calls to fjall, and records the errors that make the store unusable.
 pub(super) struct Faults {
-    /// `None`: there are no files, in a simulated world.
+    /// `None` in simulations, which have no files.
     dir: Option<PathBuf>,
     failed: watch::Sender<Option<Failure>>,
     corrupt: Mutex<Option<Damaged>>,
@@ -118,7 +118,7 @@ impl Faults {
         }
     }
 
-    /// Calls fjall to read.
+    /// Runs a read, and converts fjall's errors and panics.
     pub(super) fn reading<T>(
         &self,
         doing: &str,
@@ -137,7 +137,7 @@ impl Faults {
                 Err(damaged)
             }
             Err(panic) => {
-                // one line: an assertion of fjall shows both sides below one another
+                // fjall's assertion messages span several lines.
                 let why = crate::shard::apply::panic_text(panic.as_ref())
                     .split_whitespace()
                     .collect::<Vec<_>>()
@@ -147,7 +147,7 @@ impl Faults {
         }
     }
 
-    /// Calls fjall to write. After a failure it is unknown what the files hold, so it is the last call.
+    /// Runs a write. A failure leaves the files in an unknown state, so all later writes are refused.
     pub(super) fn writing<T>(
         &self,
         doing: &str,
@@ -158,7 +158,7 @@ impl Faults {
         }
         self.reading(doing, call).map_err(|mut damaged| {
             if damaged.kind == Kind::Damaged {
-                // fjall says no more than that an earlier write of its own thread failed
+                // fjall reports only that an earlier background write failed, and not why.
                 damaged.kind = match self.dir.as_deref().and_then(crate::disk::free_bytes) {
                     Some(free) if free < NEARLY_FULL => Kind::Full,
                     _ => Kind::Refused,
@@ -176,7 +176,7 @@ impl Faults {
     }
 }
 
-/// Less than one of fjall's tables: then a failure that does not say why was most likely a full disk.
+/// With less free space than this, which is less than one table, an unexplained failure is attributed to a full disk.
 const NEARLY_FULL: u64 = 1 << 20;
 
 /// The error of the operating system, or else that of fjall.
@@ -221,11 +221,12 @@ fn kind(error: &fjall::Error) -> Kind {
     }
 }
 
-/// The file that lists the keyspaces, one a line behind [`LIST_HEAD`]: fjall forgets one whose files are lost.
+/// The file that lists the keyspaces, one per line after [`LIST_HEAD`]. fjall would silently forget a keyspace whose files
+/// are lost.
 const LIST: &str = "keyspaces.list";
 const LIST_HEAD: &str = "sojourn keyspaces 1";
 
-/// The keyspaces that there must be; empty before there was a list.
+/// The keyspaces that must exist; empty if the store has no list yet.
 pub(super) fn listed(dir: &Path) -> Result<BTreeSet<String>, Damaged> {
     let faults = Faults::new(Some(dir));
     let doing = "reading the list of its keyspaces";
@@ -264,7 +265,7 @@ impl Faults {
         })
     }
 
-    /// All of `names` must be there.
+    /// Checks that every keyspace in `names` exists.
     pub(super) fn complete<'a>(
         &self,
         names: &BTreeSet<String>,
@@ -280,11 +281,11 @@ impl Faults {
     }
 }
 
-/// In a folder whose creation has not ended.
+/// The marker file of a directory that is still being created.
 const UNFINISHED: &str = "unfinished";
 
-/// Runs `open` on files that were checked, or on a new folder. What a creation that failed half-way has left, on a full disk for
-/// instance, holds nothing and would look like damage: it is made again.
+/// Checks the files or creates the directory, and then runs `open`. An interrupted creation, as on a full disk, holds no
+/// data but would look like damage, so it starts again.
 pub(super) fn opening<T>(
     dir: &Path,
     open: impl FnOnce() -> Result<T, Damaged>,
@@ -307,8 +308,7 @@ pub(super) fn opening<T>(
     Ok(opened)
 }
 
-/// Looks at the files before fjall does: it takes a missing journal for an empty one, and removes tables that it knows
-/// nothing of.
+/// Checks the files before fjall opens them, because it treats a missing journal as empty and deletes unknown tables.
 fn precheck(dir: &Path) -> Result<(), Damaged> {
     let faults = Faults::new(Some(dir));
     let doing = "inspecting its files";

@@ -19,12 +19,12 @@ use sojourn_proto::stored::{self, history_item::Item};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// Receipts of one item.
+/// The maximum number of receipts per item.
 const RECEIPTS: usize = 4_096;
-/// Records of one item have about this many bytes.
+/// The target size of an item's records.
 const RECORD_BYTES: usize = PIECE_BYTES / 2;
 
-/// A shard's history on its way to another node.
+/// An outgoing transfer of a shard's history.
 pub struct Giving {
     store: Arc<Store>,
     shard: u16,
@@ -38,13 +38,13 @@ pub struct Giving {
     newest: [Option<super::Record>; 2],
 }
 
-/// What comes next.
+/// The current phase of a transfer.
 enum Next {
-    /// Customers; the last one whose records were given, and not yet its indexes.
+    /// Customers' records, and the last customer whose index entries have yet to be sent.
     Customers(Rows, Option<u64>),
-    /// Receipts: the day being given, and those that follow.
+    /// The receipts of the current day, and the remaining days.
     Receipts(Option<(u32, Rows)>, VecDeque<(u32, Space)>),
-    /// Unmatched signals; those read last and not yet given.
+    /// Unmatched signals, including any that have been read but not sent.
     Unmatched(Rows, Option<stored::HistoryUnmatched>),
     Audit(Rows),
     Mark,
@@ -52,15 +52,15 @@ enum Next {
 }
 
 impl Store {
-    /// Gives what a shard's history has behind log index `after`, up to `up_to` at least, as it is now. It holds old
-    /// values of fjall back until it is dropped.
+    /// Starts a transfer of a shard's history after the log index `after`, up to at least `up_to`. It holds a snapshot, so
+    /// fjall keeps old values until it is dropped.
     ///
     /// # Errors
-    /// A text: it cannot be read, or does not go so far.
+    /// The history cannot be read, or ends before `up_to`.
     pub fn give(self: &Arc<Self>, shard: u16, after: u64, up_to: u64) -> Result<Giving, String> {
         let text = |e: Damaged| e.to_string();
         self.sound().map_err(text)?;
-        // the mark first and the days with it, under the writer's lock: nothing writes this shard meanwhile
+        // The writer lock keeps the mark and the list of days consistent.
         let writer = self.writer(shard);
         let mut writer = writer.lock();
         self.ready(shard, &mut writer).map_err(text)?;
@@ -107,13 +107,13 @@ impl Store {
 }
 
 impl Giving {
-    /// The log index that it goes up to.
+    /// The last log index in the transfer.
     pub fn up_to(&self) -> u64 {
         self.up_to
     }
 
-    /// After the last piece: hashes of the newest decision before what was given, and of the newest of all. A decision's id is
-    /// unique, so they tell two histories apart that gave the same positions to other entries.
+    /// The hashes of the last decision before the transferred range and of the last one overall, valid after the final
+    /// piece. Decision IDs are unique, so these distinguish histories with different entries at the same positions.
     pub fn newest(&self) -> [u64; 2] {
         self.newest.each_ref().map(|record| {
             record
@@ -139,7 +139,7 @@ impl Giving {
         })
     }
 
-    /// Goes a little further.
+    /// Reads the next rows of the current phase.
     fn step(&mut self) -> Result<(), Damaged> {
         match std::mem::replace(&mut self.next, Next::Nothing) {
             Next::Customers(mut records, open) => {
@@ -212,7 +212,7 @@ impl Giving {
         Ok(())
     }
 
-    /// Gives the records of a value that are wanted; says whether there are any.
+    /// Sends a value's records that are within the range, and returns whether there were any.
     fn give_records(&mut self, hash: u64, value: &[u8]) -> Result<bool, Damaged> {
         let records = unpack(value).map_err(|why| self.store.damaged(why))?;
         let mut some = Vec::new();
@@ -258,7 +258,7 @@ impl Giving {
         }));
     }
 
-    /// Gives what the indexes have of a customer of whom records were given.
+    /// Sends the index entries of a customer whose records have been sent.
     fn close(&mut self, hash: Option<u64>) -> Result<(), Damaged> {
         let Some(hash) = hash else { return Ok(()) };
         let low = ended_key(self.shard, (hash, 0, 0));
@@ -301,7 +301,7 @@ impl Giving {
         }));
     }
 
-    /// Gives some receipts of a day; says whether there may be more.
+    /// Sends a batch of one day's receipts, and returns whether there may be more.
     fn give_receipts(&mut self, day: u32, from: &mut Rows) -> Result<bool, Damaged> {
         let mut receipts = Vec::new();
         let mut more = true;
@@ -335,8 +335,8 @@ impl Giving {
         Ok(more)
     }
 
-    /// Takes those of a value that are wanted. They are stored under the place of their first one, so what is at one place
-    /// is never given apart.
+    /// Collects a value's unmatched signals that are within the range. A group is keyed by its first signal's position, so
+    /// signals with the same position are never split.
     fn give_unmatched(
         &mut self,
         last: Option<stored::HistoryUnmatched>,

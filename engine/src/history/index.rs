@@ -15,18 +15,18 @@ use prost::Message;
 use sojourn_journey::time::{Span, Time};
 use sojourn_proto::stored;
 
-/// One format byte precedes each value of `ended` and `unmatched`; packed customers bring their own.
+/// The format byte before each value in `ended` and `unmatched`. Packed customers have their own.
 pub(super) const FORMAT: u8 = 1;
 
-/// Unmatched signals that are stored together.
+/// The number of unmatched signals per stored value.
 const UNMATCHED_TOGETHER: usize = 512;
 
 /// How many expired values of `unmatched` one checkpoint drops at most.
 const EXPIRE: usize = 64;
 
 impl Store {
-    /// Puts what a checkpoint took into its batch. `at`: the shard's last `at`; unmatched signals up to log index `has`
-    /// are there already.
+    /// Adds a checkpoint's index entries to its batch. `at` is the shard's latest time. Unmatched signals up to the log
+    /// index `has` are already stored.
     pub(super) fn index(
         &self,
         batch: &mut engine::Batch,
@@ -57,9 +57,6 @@ impl Store {
     }
 
     /// Lists executions in a range of keys that ended at or before log index `last`, up to a limit.
-    ///
-    /// # Errors
-    /// They cannot be read.
     pub fn ended(
         &self,
         shard: u16,
@@ -72,9 +69,6 @@ impl Store {
     }
 
     /// Like [`Store::ended`], for the executions whose customer hash and log index `is_wanted` accepts.
-    ///
-    /// # Errors
-    /// They cannot be read.
     pub fn ended_where(
         &self,
         shard: u16,
@@ -101,10 +95,7 @@ impl Store {
         Ok(all)
     }
 
-    /// The packed customers of a hash, as they left memory.
-    ///
-    /// # Errors
-    /// They cannot be read.
+    /// The packed customers of a hash, as of their eviction.
     pub fn evicted(&self, shard: u16, customer: u64) -> Result<Option<Bytes>, Damaged> {
         let found = self.faults.reading("reading customers", || {
             self.evicted.get(evicted_key(shard, customer))
@@ -112,10 +103,7 @@ impl Store {
         Ok(found.map(|value| Bytes::copy_from_slice(&value)))
     }
 
-    /// The same of the hashes from `from` on, so many at most.
-    ///
-    /// # Errors
-    /// They cannot be read.
+    /// Lists evicted customers from the hash `from` on, up to a limit.
     pub fn evicted_from(
         &self,
         shard: u16,
@@ -131,10 +119,7 @@ impl Store {
             .collect()
     }
 
-    /// Signals that moved nothing, newest first, from before a place of the log on. Ends when `f` says false.
-    ///
-    /// # Errors
-    /// They cannot be read.
+    /// Visits the unmatched signals before a log position, newest first, until `f` returns false.
     pub fn unmatched(
         &self,
         shard: u16,
@@ -161,10 +146,7 @@ impl Store {
         Ok(())
     }
 
-    /// Drops unmatched signals that are older than they are kept.
-    ///
-    /// # Errors
-    /// Refused by the file system.
+    /// Deletes the unmatched signals that have passed their retention.
     pub(super) fn expire_unmatched(&self, shard: u16, now: Time) -> Result<(), Damaged> {
         let kept = Span::from_seconds(i64::from(crate::limits::UNMATCHED_DAYS) * 86_400);
         let oldest = now.0.saturating_sub(kept.0);
@@ -194,7 +176,7 @@ impl Store {
             .writing("dropping unmatched signals", || batch.commit())
     }
 
-    /// Reads all indexes through.
+    /// Reads every index in full, to detect damage.
     pub(super) fn check_indexes(&self) -> Result<(), Damaged> {
         self.each_value(
             || self.ended.iter(),
@@ -204,7 +186,7 @@ impl Store {
             || self.audit.iter(),
             |_, value| self.decode::<stored::AuditRecord>(value, 0).map(|_| ()),
         )?;
-        // what a packed customer is, others know: the store's own checksums tell damage
+        // Packed customers are opaque here, so only the store's checksums are verified.
         self.each_value(|| self.evicted.iter(), |_, _| Ok(()))?;
         self.each_value(
             || self.unmatched.iter(),
@@ -228,7 +210,7 @@ impl Store {
         }
     }
 
-    /// Decodes what follows the format byte and `skip` more.
+    /// Decodes a value after skipping its format byte and `skip` more bytes.
     pub(super) fn decode<M: Message + Default>(
         &self,
         value: &[u8],
@@ -245,8 +227,7 @@ impl Store {
     }
 }
 
-/// Encoded unmatched signals as the repeated field number 1 of a message, behind the format byte and the time of the
-/// newest.
+/// Builds a value from the format byte, the newest signal's time, and the encoded signals as repeated field 1.
 pub(super) fn join_unmatched<'a>(
     at: i64,
     signals: impl Iterator<Item = &'a Bytes> + Clone,
@@ -264,7 +245,7 @@ pub(super) fn join_unmatched<'a>(
     out
 }
 
-/// The unmatched signals of a value as they are encoded, and the time before them.
+/// Splits a value into its time and its encoded signals.
 pub(super) fn split_unmatched(value: &[u8]) -> Result<(i64, Vec<Bytes>), String> {
     #[derive(Clone, PartialEq, Message)]
     struct Encoded {
@@ -283,7 +264,7 @@ pub(super) fn split_unmatched(value: &[u8]) -> Result<(i64, Vec<Bytes>), String>
     }
 }
 
-/// The place of an encoded unmatched signal.
+/// The log position of an encoded unmatched signal.
 pub(super) fn place_of(signal: &Bytes) -> Result<RecordPosition, String> {
     let signal = stored::UnmatchedSignal::decode(signal.clone())
         .map_err(|e| format!("an unmatched signal cannot be decoded: {e}"))?;

@@ -24,7 +24,7 @@ impl Store {
         self.receipt_filters.add(shard, receipts.keys().copied());
         let mut sorted: Vec<_> = receipts.iter().collect();
         sorted.sort_unstable();
-        // written before the mark: an index entry whose record did not make it is corrected by the replay
+        // Receipts are written before the mark. If a crash loses their records, replaying the log restores them.
         let mut batch = self.db.batch();
         for (hash, (index, sub)) in sorted {
             let mut value = [0u8; 12];
@@ -51,11 +51,8 @@ impl Store {
         Ok(keyspace)
     }
 
-    /// Drops what is kept for a while only: the receipts of days before the window, and the oldest day while they take
-    /// too many bytes; the unmatched signals of a shard, and its history that has expired.
-    ///
-    /// # Errors
-    /// Refused by the file system.
+    /// Deletes the receipts from before the deduplication window, and the oldest days while the index is too large. Also
+    /// deletes the shard's expired history and unmatched signals.
     pub fn expire(&self, shard: u16, now: Time, keep: Keep) -> Result<(), Damaged> {
         self.expire_receipts(*keep.days(now).start())?;
         let (oldest, bytes) = {
@@ -102,7 +99,7 @@ impl Store {
             names.remove(&day_name(*day));
         }
         self.faults.list(&names)?;
-        // Deleting the files of a day happens under the lock over all days: receipts are not looked up meanwhile.
+        // A day's files are deleted under the lock on all days, which blocks receipt lookups.
         for (_, old) in dropped {
             self.faults
                 .writing("dropping a day of receipts", || self.db.drop_space(old))?;
@@ -110,10 +107,7 @@ impl Store {
         Ok(())
     }
 
-    /// Where a signal's record is, newest day first.
-    ///
-    /// # Errors
-    /// It cannot be read.
+    /// Finds the position of a signal's record, searching the newest day first.
     pub fn receipt(&self, shard: u16, hash: u128) -> Result<Option<RecordPosition>, Damaged> {
         if self.receipt_filters.rules_out(shard, hash) {
             return Ok(None);
@@ -133,7 +127,7 @@ impl Store {
         Ok(None)
     }
 
-    /// The days of receipts, the oldest first.
+    /// Each day's receipt keyspace, oldest first.
     pub(super) fn days(&self) -> VecDeque<(u32, Space)> {
         let days = self.days.lock();
         days.iter().map(|(day, of)| (*day, of.clone())).collect()

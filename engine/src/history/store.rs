@@ -38,7 +38,7 @@ pub struct Store {
     pub(super) audit_keep_days: AtomicU32,
     pub(super) days: Mutex<BTreeMap<u32, Space>>,
     pub(super) receipt_filters: ReceiptFilters,
-    /// One a shard, made when it is first asked for.
+    /// One writer per shard, created on first use.
     pub(super) writers: Mutex<HashMap<u16, Arc<Mutex<ShardWriter>>>>,
     /// The names of all keyspaces, as in the list on disk.
     pub(super) names: Mutex<BTreeSet<String>>,
@@ -46,12 +46,12 @@ pub struct Store {
     pub(super) faults: Faults,
 }
 
-/// What is not in tables yet is read back from the journal at a start, and is in memory until then: little of it keeps
-/// both small. The least that fjall takes.
+/// fjall's minimum journal size. Unflushed data stays in memory and is replayed on start, so a small journal saves both
+/// memory and time.
 const JOURNAL_BYTES: u64 = 64 << 20;
-/// What reads of history keep of the tables; the page cache keeps more.
+/// The size of the block cache. The operating system's page cache holds more.
 const CACHE_BYTES: u64 = 16 << 20;
-/// What one keyspace gathers in memory before it writes a table.
+/// The size at which a keyspace's memtable is flushed.
 pub(super) const MEMTABLE_BYTES: u64 = 8 << 20;
 
 pub(super) fn options() -> KeyspaceCreateOptions {
@@ -64,8 +64,8 @@ pub(super) fn options() -> KeyspaceCreateOptions {
         .index_block_partitioning_policy(in_parts())
 }
 
-/// For what is mostly names and data, which repeat from one customer to the next: compressed from the first table on, in blocks
-/// that hold some dozens. fjall keeps the options with which a keyspace was made.
+/// Options for data that repeats between customers: compression at every level, in blocks of a few dozen customers. fjall
+/// keeps the options that a keyspace was created with.
 fn compressed() -> KeyspaceCreateOptions {
     options()
         .data_block_size_policy(fjall::config::BlockSizePolicy::all(16 << 10))
@@ -77,10 +77,10 @@ fn compressed() -> KeyspaceCreateOptions {
 pub(super) const DAY_PREFIX: &str = "receipts-";
 
 impl Store {
-    /// Opens or creates the history in a folder.
+    /// Opens or creates the history in a directory.
     ///
     /// # Errors
-    /// It is damaged, in use, or the file system refused.
+    /// The store is damaged or in use, or an I/O operation failed.
     pub fn open(dir: &Path) -> Result<Store, Damaged> {
         opening(dir, || Store::open_files(dir))
     }
@@ -88,7 +88,7 @@ impl Store {
     fn open_files(dir: &Path) -> Result<Store, Damaged> {
         let faults = Faults::new(Some(dir));
         let listed = listed(dir)?;
-        // the journal is synced by us, once a checkpoint
+        // We sync the journal ourselves, once per checkpoint.
         let db = faults.reading("opening it", || {
             let builder = Database::builder(dir)
                 .cache_size(CACHE_BYTES)
@@ -103,9 +103,6 @@ impl Store {
     }
 
     /// Whether any row of any keyspace has a value that `matches`, to check what is left on a disk.
-    ///
-    /// # Errors
-    /// It cannot be read.
     pub fn has_value(&self, matches: impl Fn(&[u8]) -> bool) -> Result<bool, Damaged> {
         self.faults.reading("searching it", || {
             for name in self.db.names() {
@@ -119,8 +116,8 @@ impl Store {
         })
     }
 
-    /// Gives back the write buffers that a load has left behind. It takes two calls, as the shards of a node make them one after
-    /// another: fjall frees a flushed memtable only when it begins the next flush (3.1, `Keyspace::inner_rotate_memtable`).
+    /// Frees the write buffers after a burst of load. This takes two calls, which successive shards make, because fjall
+    /// frees a flushed memtable only when the next flush starts (3.1, `Keyspace::inner_rotate_memtable`).
     ///
     /// # Errors
     /// History cannot be written.
@@ -138,14 +135,11 @@ impl Store {
     }
 
     /// Opens or creates the history on a simulated disk.
-    ///
-    /// # Errors
-    /// It is damaged.
     pub fn in_memory(memory: Arc<Memory>) -> Result<Store, Damaged> {
         Store::over(Db::Memory(memory), Faults::new(None), BTreeSet::new())
     }
 
-    /// `names`: the spaces that there must be.
+    /// `names` are the keyspaces that must already exist.
     fn over(db: Db, faults: Faults, mut names: BTreeSet<String>) -> Result<Store, Damaged> {
         let found = faults.reading("opening it", || Ok(db.names()))?;
         faults.complete(&names, found.iter().map(String::as_str))?;
@@ -195,30 +189,27 @@ impl Store {
         })
     }
 
-    /// Why history cannot be written any more, once a write has failed: the node must end then.
+    /// Reports the first failed write, after which the node must stop.
     pub fn failed(&self) -> watch::Receiver<Option<Failure>> {
         self.faults.failed()
     }
 
-    /// From now on nothing is written: what is here does not fit to the rest of the data folder, and writing on would
-    /// hide that.
+    /// Refuses all further writes. The history disagrees with the rest of the data directory, and more writes would hide
+    /// that.
     pub fn mark_corrupt(&self, why: String) {
         self.faults.mark_corrupt(why);
     }
 
-    /// Why it was marked corrupt, if it was.
-    ///
-    /// # Errors
-    /// That is the answer.
+    /// Fails if the store has been marked as corrupt.
     pub fn sound(&self) -> Result<(), Damaged> {
         self.faults.sound()
     }
 
-    /// Writes one checkpoint's worth: the receipt index, then records, indexes and mark in one atomic batch, then a
-    /// sync. What another node gave already is not written again; a mark never goes back.
+    /// Writes one checkpoint's history: first the receipts, then the records, indexes and mark in one atomic batch, followed
+    /// by a sync. Skips anything already received from another node. The mark never moves back.
     ///
     /// # Errors
-    /// Refused by the file system, or marked corrupt. What was written is not known then, and nothing more is taken.
+    /// A write failed, or the store is marked as corrupt. Its contents are then unknown, and it refuses further writes.
     pub fn write(
         &self,
         shard: u16,
@@ -255,9 +246,6 @@ impl Store {
     }
 
     /// All records of one customer from log index `from` on, in log order.
-    ///
-    /// # Errors
-    /// They cannot be read.
     pub fn records(&self, shard: u16, customer: u64, from: u64) -> Result<Vec<Record>, Damaged> {
         let mut all = Vec::new();
         self.records_while(shard, customer, from, |record| {
@@ -267,11 +255,8 @@ impl Store {
         Ok(all)
     }
 
-    /// The records of one customer from log index `from` on, in log order, as long as `f` wants more. Reads no more than
-    /// that, and no values that end before `from`.
-    ///
-    /// # Errors
-    /// They cannot be read.
+    /// Visits a customer's records from the log index `from` on, in order, until `f` returns false. Reads only the values
+    /// that this needs.
     pub fn records_while(
         &self,
         shard: u16,
@@ -282,7 +267,7 @@ impl Store {
         const DOING: &str = "reading records";
         let first = record_key(shard, customer, 0);
         let high = record_key(shard, customer, u64::MAX);
-        // the value that holds `from` may begin before it
+        // The value that contains `from` may start earlier.
         let before = self.faults.reading(DOING, || {
             let mut values = self
                 .records
@@ -316,9 +301,6 @@ impl Store {
     }
 
     /// The records of one customer that were written together with the one at `index`, in log order.
-    ///
-    /// # Errors
-    /// They cannot be read.
     pub fn records_beside(
         &self,
         shard: u16,
@@ -334,10 +316,7 @@ impl Store {
         found.map_or(Ok(Vec::new()), |(_, value)| self.unpack(&value))
     }
 
-    /// Every record of a shard, customer by customer: what a shard is rebuilt from.
-    ///
-    /// # Errors
-    /// They cannot be read, or `f` says so.
+    /// Visits every record of a shard, grouped by customer, for a rebuild.
     pub fn each_record(
         &self,
         shard: u16,
@@ -355,7 +334,7 @@ impl Store {
         )
     }
 
-    /// Goes through keys and values; every step is guarded, for damage shows up in any of them.
+    /// Visits rows. Each step is guarded, because any of them can run into damage.
     pub(super) fn each_value(
         &self,
         begin: impl FnOnce() -> Rows,
@@ -371,9 +350,6 @@ impl Store {
     }
 
     /// Reads all receipts and indexes, and verifies the checksum of every table file.
-    ///
-    /// # Errors
-    /// Some cannot be read, or are none.
     pub fn check(&self) -> Result<(), Damaged> {
         self.check_indexes()?;
         let days: Vec<Space> = self.days.lock().values().cloned().collect();
@@ -392,9 +368,6 @@ impl Store {
     }
 
     /// The mark of the last checkpoint of a shard.
-    ///
-    /// # Errors
-    /// It cannot be read.
     pub fn mark(&self, shard: u16) -> Result<Option<stored::HistoryMark>, Damaged> {
         self.raw_mark(shard)?
             .map(|value| {
@@ -404,7 +377,7 @@ impl Store {
             .transpose()
     }
 
-    /// The same as it is stored.
+    /// The encoded mark.
     pub(super) fn raw_mark(&self, shard: u16) -> Result<Option<bytes::Bytes>, Damaged> {
         let found = self
             .faults
@@ -412,10 +385,7 @@ impl Store {
         Ok(found.map(|value| bytes::Bytes::copy_from_slice(&value)))
     }
 
-    /// The shards that have a mark, rising.
-    ///
-    /// # Errors
-    /// They cannot be read.
+    /// The shards that have a mark, in ascending order.
     pub fn shards(&self) -> Result<Vec<u16>, Damaged> {
         let mut shards = Vec::new();
         self.each_value(
@@ -448,7 +418,6 @@ impl Store {
             .try_for_each(Space::to_tables)
     }
 
-    /// Bytes on disk.
     pub fn disk_bytes(&self) -> u64 {
         self.faults
             .reading("measuring it", || self.db.disk_bytes())
@@ -496,7 +465,7 @@ pub(super) fn pack(records: &[Record]) -> Vec<u8> {
     };
     let mut out = Vec::with_capacity(1 + message.encoded_len());
     out.push(FORMAT);
-    // encoding into a Vec cannot fail: it grows
+    // Encoding into a `Vec` cannot fail.
     message.encode(&mut out).unwrap_or_default();
     out
 }

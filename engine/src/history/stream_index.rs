@@ -69,9 +69,6 @@ impl Store {
     }
 
     /// Lists a workspace's entries from a position on, up to a limit.
-    ///
-    /// # Errors
-    /// They cannot be read.
     pub fn streamed(
         &self,
         shard: u16,

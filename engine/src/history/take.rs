@@ -25,30 +25,26 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-/// Beside the mark of a shard, `shard u16 | 1` -> `stored::HistoryAhead`, while it is ahead.
+/// The key `shard u16 | 1` in `marks` holds a `stored::HistoryAhead` while the shard is ahead.
 const AHEAD: u8 = 1;
-/// `shard u16 | 2` -> nothing: the shard is being forgotten.
+/// The key `shard u16 | 2` exists while the shard's history is being deleted.
 const FORGOTTEN: u8 = 2;
 
-/// Keys that are removed at once.
+/// The number of keys deleted per batch.
 const TOGETHER: usize = 4_096;
 
-/// Says whether what another node gives is what it should be.
+/// Validates the history that another node sends.
 pub trait Check {
-    /// # Errors
-    /// A text that says what is wrong with it.
     fn customer(&self, customer: &stored::HistoryCustomer) -> Result<(), String>;
-    /// # Errors
-    /// A text that says what is wrong with it.
     fn mark(&self, mark: &stored::HistoryMark) -> Result<(), String>;
 }
 
-/// Who writes the history of a shard holds this lock.
+/// The state behind a shard's writer lock, which every write to its history must hold.
 #[derive(Default)]
 pub(super) struct ShardWriter {
-    /// What is below was read from disk.
+    /// Whether the other fields have been loaded from disk.
     ready: bool,
-    /// What is behind the mark without counting goes up to this log index; 0: there is none.
+    /// The last log index of the ignored history beyond the mark, or 0 if there is none.
     ahead: u64,
     taking: Option<Taking>,
 }
@@ -58,13 +54,13 @@ impl ShardWriter {
         self.ahead
     }
 
-    /// A checkpoint comes between: what is being taken begins again, behind it.
+    /// Abandons the incoming transfer for a checkpoint. The transfer must restart from the new mark.
     pub(super) fn interrupt(&mut self) {
         self.taking = None;
     }
 }
 
-/// History that is being taken.
+/// An incoming transfer.
 struct Taking {
     pieces: Unpacking,
     mark: Option<Bytes>,
@@ -82,7 +78,7 @@ impl Store {
         self.writers.lock().entry(shard).or_default().clone()
     }
 
-    /// Makes a shard's history ready to be written: ends a forgetting that was broken off.
+    /// Prepares a shard's history for writing, and completes any interrupted deletion.
     pub(super) fn ready(&self, shard: u16, writer: &mut ShardWriter) -> Result<(), Damaged> {
         if writer.ready {
             return Ok(());
@@ -104,11 +100,8 @@ impl Store {
         Ok(())
     }
 
-    /// Up to which log index anything of a shard's history may be: its mark, or beyond it what is being taken. A replica
-    /// that has not applied so much may find there what it does not know yet.
-    ///
-    /// # Errors
-    /// It cannot be read.
+    /// The highest log index that a shard's history may contain, including an incoming transfer. A replica that has applied
+    /// less may find records that are ahead of its state.
     pub fn reach(&self, shard: u16) -> Result<u64, Damaged> {
         let writer = self.writer(shard);
         let mut writer = writer.lock();
@@ -117,8 +110,8 @@ impl Store {
         Ok(mark.max(writer.ahead))
     }
 
-    /// Takes one piece of a shard's history. `days`: those of which receipts are kept; of a later day than the last, they
-    /// are kept with that one.
+    /// Stores one piece of a shard's history. Receipts are kept for `days`, and later ones are filed under the last of those
+    /// days.
     ///
     /// # Errors
     /// If the piece is invalid, out of order, for another shard or cannot be written. The transfer then ends and is
@@ -179,7 +172,7 @@ impl Store {
             })?
         };
         let (after, up_to) = (taking.pieces.after, taking.pieces.up_to);
-        // all of it is looked at before any of it is written
+        // Validate the whole piece before writing any of it.
         let mut customers = Vec::new();
         let mut unmatched = Vec::new();
         let mut audit = Vec::new();
@@ -212,7 +205,7 @@ impl Store {
                             format!("found a receipt's hash of {found} bytes, expected 16")
                         })?;
                         let receipt = (u128::from_be_bytes(hash), (receipt.index, receipt.sub));
-                        // it may have expired on its way
+                        // The day may have expired during the transfer.
                         if day >= *days.start() {
                             receipts.entry(day).or_default().push(receipt);
                         }
@@ -267,7 +260,7 @@ impl Store {
         Ok(())
     }
 
-    /// From now on the shard is ahead; what was behind its mark before is gone.
+    /// Marks the shard as ahead, and deletes anything that an earlier transfer left beyond its mark.
     fn begin_taking(
         &self,
         shard: u16,
@@ -282,7 +275,7 @@ impl Store {
         let ahead = stored::HistoryAhead { up_to };
         let mut batch = self.db.batch();
         batch.insert(&self.marks, marker(shard, AHEAD), ahead.encode_to_vec());
-        // on disk before anything of it: the journal keeps the order
+        // The journal keeps writes in order, so this reaches the disk before any of the transfer.
         self.faults.writing("writing marks", || batch.commit())?;
         writer.ahead = up_to;
         Ok(())
@@ -321,7 +314,7 @@ impl Store {
         }
     }
 
-    /// Writes a batch, and these receipts with it.
+    /// Commits a batch together with these receipts.
     fn put_receipts(
         &self,
         mut batch: Batch,
@@ -333,7 +326,7 @@ impl Store {
         }
         let hashes = receipts.values().flatten().map(|(hash, _)| *hash);
         self.receipt_filters.add(shard, hashes);
-        // held until they are written: a day that is dropped meanwhile takes nothing any more
+        // Hold the lock until the commit, because a dropped day cannot be written to.
         let days = self.days.lock();
         for (day, receipts) in receipts {
             let Some(keyspace) = days.get(day) else {
@@ -349,10 +342,10 @@ impl Store {
         self.faults.writing("writing history", || batch.commit())
     }
 
-    /// All history up to log index `up_to` was given: the mark moves, and it is durable. Answers how far it goes now.
+    /// Completes a transfer up to the log index `up_to` by advancing the mark durably. Returns the mark's log index.
     ///
     /// # Errors
-    /// A text: something is missing, or it cannot be written. Nothing of it counts then.
+    /// The transfer is incomplete or cannot be written. None of it then takes effect.
     pub fn taken(&self, shard: u16, up_to: u64) -> Result<u64, String> {
         let text = |e: Damaged| e.to_string();
         self.sound().map_err(text)?;
@@ -400,7 +393,7 @@ impl Store {
         Ok(has)
     }
 
-    /// Before a checkpoint up to `up_to` writes behind the mark: what is there is removed, in its batch.
+    /// Clears the history beyond the mark, before a checkpoint up to `up_to` writes there.
     pub(super) fn catch_up(
         &self,
         batch: &mut Batch,
@@ -417,7 +410,7 @@ impl Store {
         Ok(())
     }
 
-    /// The checkpoint of [`Self::catch_up`] is written.
+    /// Records that the checkpoint after [`Self::catch_up`] has been written.
     pub(super) fn caught_up(&self, writer: &mut ShardWriter, up_to: u64) {
         writer.interrupt();
         if writer.ahead <= up_to {
@@ -425,7 +418,7 @@ impl Store {
         }
     }
 
-    /// Removes the records and unmatched signals behind log index `has`.
+    /// Deletes the records and unmatched signals after the log index `has`.
     fn clear_behind(&self, shard: u16, has: u64) -> Result<(), Damaged> {
         let prefix = shard.to_be_bytes();
         self.remove(&self.records, &prefix, None, |key| {
@@ -439,7 +432,7 @@ impl Store {
         })
     }
 
-    /// Removes keys that begin so, if they are to go; of a day's receipts, while the day is kept.
+    /// Deletes the selected keys with a prefix. For a day's receipts, it stops if that day is dropped.
     fn remove(
         &self,
         from: &Space,
@@ -464,7 +457,7 @@ impl Store {
                 }
             }
             if !batch.is_empty() {
-                // no write may meet a day that is being dropped; signals ask for days, so it is not held for longer
+                // The lock prevents writes to a day that is being dropped. Signals need it too, so hold it briefly.
                 let days = day.map(|day| (day, self.days.lock()));
                 if let Some((day, days)) = &days
                     && !days.contains_key(day)
@@ -479,12 +472,13 @@ impl Store {
         }
     }
 
-    /// Forgets the history of a shard of which this node has no replica any more; the group must be closed. The mark goes
-    /// first, and durably, so that the rest is not taken for whole. Broken off, it is ended by the next call, by
-    /// [`Self::take_piece`], or by the next checkpoint of the shard.
+    /// Deletes the history of a shard that this node no longer replicates. Its group must be closed.
+    ///
+    /// The mark is deleted first, durably, so that partial history never looks complete. An interrupted deletion is finished
+    /// by the next call, [`Self::take_piece`] or the shard's next checkpoint.
     ///
     /// # Errors
-    /// Refused by the file system, or marked corrupt.
+    /// A write failed, or the store is marked as corrupt.
     pub fn forget_shard(&self, shard: u16) -> Result<(), Damaged> {
         self.sound()?;
         let writer = self.writer(shard);
@@ -527,9 +521,6 @@ impl Store {
     }
 
     /// The shards whose deletion was interrupted, in ascending order.
-    ///
-    /// # Errors
-    /// They cannot be read.
     pub fn half_forgotten(&self) -> Result<Vec<u16>, Damaged> {
         let mut shards = Vec::new();
         self.each_value(

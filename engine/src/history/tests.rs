@@ -1,4 +1,4 @@
-//! Damage in every file of a history whose data are in tables and in the journal.
+//! Tests how the store handles damaged tables and journals.
 
 use super::Record;
 use super::store::Store;
@@ -10,7 +10,6 @@ const SHARDS: u16 = 2;
 const CUSTOMERS: u64 = 60;
 const DAY: u32 = 20_000;
 
-/// Everything that can be read.
 #[derive(Debug, PartialEq)]
 struct Everything {
     marks: Vec<Option<u64>>,
@@ -158,7 +157,7 @@ fn damage_in_any_file_is_named_or_does_no_harm() {
                     named += 1;
                 }
                 Ok(after) if after == before => {}
-                // an older state as a whole: the node compares the marks with its checkpoints
+                // A consistent older state is acceptable, because the node compares the marks with its checkpoints.
                 Ok(after) => assert!(
                     after.marks.iter().zip(&before.marks).all(|(a, b)| a < b),
                     "{} {how}: something is missing, and the marks do not tell: {after:?}",

@@ -1,4 +1,4 @@
-//! History that is given, taken and forgotten, where only the store can see it.
+//! Tests sending, receiving and deleting history at the level of the store.
 
 use super::store::Store;
 use super::take::Check;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 const SHARD: u16 = 3;
 
-/// Takes whatever comes.
+/// Accepts any history.
 struct Anything;
 
 impl Check for Anything {
@@ -37,7 +37,7 @@ fn record(index: u64) -> Record {
     }
 }
 
-/// A checkpoint of some entries, each of them of the same customer.
+/// Writes a checkpoint in which all entries belong to one customer.
 fn checkpoint(store: &Store, shard: u16, indexes: RangeInclusive<u64>) {
     let mut waiting = Waiting::default();
     let up_to = *indexes.end();
@@ -88,7 +88,7 @@ fn a_forgetting_that_was_broken_off_is_ended_by_the_next_call() {
         let store = open(dir.path());
         checkpoint(&store, SHARD, 1..=9);
         checkpoint(&store, SHARD + 1, 1..=9);
-        // the mark is gone, and the process ends
+        // The process stops just after deleting the mark.
         store.begin_forgetting(SHARD).expect("it is begun");
         drop(store);
         let store = open(dir.path());
@@ -135,7 +135,7 @@ fn what_is_ahead_goes_before_others_write_there() {
     let dir = tempfile::tempdir().expect("a folder");
     let (first, second) = (dir.path().join("first"), dir.path().join("second"));
     let (first, second) = (open(&first), open(&second));
-    // cut at other places
+    // The senders' checkpoints have different boundaries.
     checkpoint(&first, SHARD, 1..=5);
     checkpoint(&first, SHARD, 6..=14);
     checkpoint(&first, SHARD, 15..=30);
@@ -154,13 +154,13 @@ fn what_is_ahead_goes_before_others_write_there() {
     take(&store, &pieces(&second, 4, 18));
     assert_eq!(store.reach(SHARD), Ok(18));
     drop(store);
-    // another process, and another giver
+    // Restart, and receive from a different sender.
     let store = open(&own);
     assert_eq!(store.reach(SHARD), Ok(18));
     assert_eq!(store.mark(SHARD).map(|m| m.map(|m| m.up_to)), Ok(Some(4)));
     take(&store, &pieces(&first, 4, 30));
     assert_eq!(store.reach(SHARD), Ok(30));
-    // a checkpoint of its own comes first
+    // A local checkpoint comes first.
     checkpoint(&store, SHARD, 5..=9);
     found_beside(&store, 9);
     assert_eq!(store.reach(SHARD), Ok(30));
@@ -169,12 +169,12 @@ fn what_is_ahead_goes_before_others_write_there() {
         late.contains("a checkpoint has since been written"),
         "{late}"
     );
-    // a giver that knows of an earlier mark gives more than is wanted
+    // A sender that has an outdated mark sends more than is needed.
     take(&store, &pieces(&first, 2, 30));
     assert_eq!(store.taken(SHARD, 25), Ok(30));
     found_beside(&store, 30);
     assert_eq!(store.reach(SHARD), Ok(30));
-    // what waited meanwhile, and is there already, is not written twice
+    // Buffered records that the transfer has already stored are not written twice.
     checkpoint(&store, SHARD, 10..=20);
     assert_eq!(store.mark(SHARD).map(|m| m.map(|m| m.up_to)), Ok(Some(30)));
     checkpoint(&store, SHARD, 25..=33);
@@ -199,7 +199,7 @@ fn unmatched_signals_of_one_place_stay_together() {
             bytes: signal.encode_to_vec().into(),
         });
     };
-    // a decision that concerns many: stored apart, for there are many before it
+    // A decision with many unmatched signals follows enough others to reach the limit of one value.
     for index in 1..=500 {
         note(index, 0);
     }

@@ -10,39 +10,37 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-/// Rough cost in memory of one waiting record beside its bytes.
+/// The approximate memory that a buffered record needs besides its bytes.
 const RECORD_OVERHEAD: u64 = 160;
 
-/// Where a signal's record is: (log index, place in the entry).
+/// A record's log index, and its position within that entry.
 pub type RecordPosition = (u64, u32);
 
 /// Receipts by id hash.
 pub type Receipts = HashMap<u128, RecordPosition>;
 
-/// Where an execution that ended is kept: customer hash, hash of journey and instance key, run.
+/// The key of an ended execution: its customer hash, the hash of its journey and instance key, and its run.
 pub type RunKey = (u64, u64, u32);
 
-/// Something kept beside the records, and the log index that it comes from.
+/// An encoded index row, and the log position of its decision.
 #[derive(Clone, Debug)]
 pub struct Note {
     /// The log index.
     pub index: u64,
-    /// Its place in the entry.
+    /// The decision's position within the log entry.
     pub sub: u32,
-    /// Encoded.
     pub bytes: Bytes,
 }
 
-/// One batch: what was applied between two cuts.
+/// The history between two checkpoints.
 #[derive(Default)]
 pub struct Batch {
     /// Records by customer hash, in log order.
     pub records: BTreeMap<u64, Vec<Record>>,
-    /// Receipts.
     pub receipts: Receipts,
     /// Executions that ended and left memory.
     pub ended: BTreeMap<RunKey, Bytes>,
-    /// Customers that left memory, by hash; `None`: those of this hash came back.
+    /// Evicted customers by hash; `None` if they have been reloaded.
     pub evicted: BTreeMap<u64, Option<Arc<[u8]>>>,
     /// Signals that moved nothing, in log order.
     pub unmatched: Vec<Note>,
@@ -61,7 +59,7 @@ pub struct Batch {
 #[derive(Default)]
 pub struct Waiting {
     now: Batch,
-    /// Taken by a checkpoint that is being written: immutable, read by queries until it is written.
+    /// The batch that a checkpoint is writing. Queries read it until the write completes.
     taken: Option<Arc<Batch>>,
 }
 
@@ -130,7 +128,7 @@ impl Waiting {
         self.now.trims.insert(customer, Arc::new(trim));
     }
 
-    /// The latest such note.
+    /// The customer's latest expiry by age.
     pub(crate) fn trim_of(&self, customer: u64) -> Option<Arc<Trim>> {
         self.both(|batch| batch.trims.get(&customer).cloned())
             .last()
@@ -155,7 +153,7 @@ impl Waiting {
         self.now.ended.insert(key, bytes);
     }
 
-    /// Adds the customers of a hash that left memory; `None`: they came back.
+    /// Records an eviction or, with `None`, a reload.
     pub fn evicted(&mut self, customer: u64, packed: Option<Arc<[u8]>>) {
         self.now.bytes += packed.as_ref().map_or(0, |p| p.len() as u64) + RECORD_OVERHEAD;
         self.now.evicted.insert(customer, packed);
@@ -167,12 +165,12 @@ impl Waiting {
         self.now.unmatched.push(note);
     }
 
-    /// Bytes that wait, those of an unfinished checkpoint included.
+    /// The buffered bytes, including those of an unfinished checkpoint.
     pub fn bytes(&self) -> u64 {
         self.now.bytes + self.taken.as_ref().map_or(0, |t| t.bytes)
     }
 
-    /// Takes everything for a checkpoint. What an earlier, failed one took is taken again.
+    /// Takes all buffered history for a checkpoint, including that of an earlier one that failed.
     pub fn take(&mut self) -> Arc<Batch> {
         let mut batch = std::mem::take(&mut self.now);
         if let Some(old) = self.taken.take() {
@@ -211,29 +209,28 @@ impl Waiting {
         taken
     }
 
-    /// The checkpoint is durable: the store has it now.
+    /// Drops the checkpoint's batch once it is durable.
     pub fn written(&mut self) {
         self.taken = None;
     }
 
-    /// Forgets everything.
     pub fn clear(&mut self) {
         *self = Waiting::default();
     }
 
-    /// The place of a signal's record, if it waits.
+    /// The position of a signal's record, if it is buffered.
     pub fn receipt(&self, hash: u128) -> Option<RecordPosition> {
         let taken = self.taken.as_ref().and_then(|t| t.receipts.get(&hash));
         taken.or_else(|| self.now.receipts.get(&hash)).copied()
     }
 
-    /// The waiting records of one customer, in log order.
+    /// A customer's buffered records, in log order.
     pub fn records(&self, customer: u64) -> Vec<Record> {
         let of = |batch: &Batch| batch.records.get(&customer).cloned();
         self.both(of).flatten().collect()
     }
 
-    /// The waiting executions that ended, from one key to another.
+    /// The buffered ended executions in a range of keys.
     pub fn ended_of(&self, from: RunKey, to: RunKey) -> BTreeMap<RunKey, Bytes> {
         let of = |batch: &Batch| -> Option<Vec<(RunKey, Bytes)>> {
             let range = batch.ended.range(from..=to);
@@ -242,7 +239,7 @@ impl Waiting {
         self.both(of).flatten().collect()
     }
 
-    /// The customers of a hash that left memory, if that waits.
+    /// The evicted customers of a hash, if they are still buffered.
     pub fn evicted_of(&self, customer: u64) -> Option<Arc<[u8]>> {
         let newest = self
             .both(|batch| batch.evicted.get(&customer).cloned())
@@ -250,8 +247,8 @@ impl Waiting {
         newest.flatten()
     }
 
-    /// The waiting signals that moved nothing, before a place of the log, newest first: so many, and those at the same
-    /// place as the last.
+    /// The buffered unmatched signals before a log position, newest first. Returns `at_most` of them, plus any that share
+    /// the last one's position.
     pub fn unmatched_before(&self, before: (u64, u32), at_most: usize) -> Vec<Note> {
         let taken = self.taken.as_deref();
         let batches = std::iter::once(&self.now).chain(taken);

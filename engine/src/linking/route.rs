@@ -45,7 +45,7 @@ pub struct Resolved {
     pub last_at: Time,
 }
 
-/// One request's way through the records of a workspace.
+/// Routes one request through a workspace's records.
 pub struct Router<'a> {
     records: &'a dyn Records,
     workspace: &'a str,

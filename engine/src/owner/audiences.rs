@@ -45,7 +45,7 @@ pub(super) async fn run(shard: &Shard) {
         !view.suspended && (defined || !context.state.lock().audiences.0.is_empty())
     };
     while !is_needed() {
-        // The context holds the sender.
+        // This cannot fail, because the context holds the sender.
         let _ = catalog.changed().await;
     }
     futures::future::join(wake_due(shard), sweep::run(shard)).await;
@@ -55,7 +55,7 @@ async fn wake_due(shard: &Shard) {
     let context = &shard.context;
     let mut catalog = context.decides_with();
     while context.view().sending.holds_timers() {
-        // The context holds the sender.
+        // This cannot fail, because the context holds the sender.
         let _ = catalog.changed().await;
     }
     let _queueing = Queueing(context);

@@ -44,7 +44,7 @@ pub(super) async fn run(shard: &Shard) {
         let periods = periods(context);
         if periods.is_empty() {
             known.clear();
-            // The context holds the sender.
+            // This cannot fail, because the context holds the sender.
             let _ = catalog.changed().await;
             continue;
         }

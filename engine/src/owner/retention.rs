@@ -13,9 +13,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// After each [`limits::LEAVING`] customers: signals go first.
+/// The pause after every [`limits::LEAVING`] customers, which gives signals priority.
 const PAUSE: Duration = Duration::from_millis(250);
-/// All are looked at ten times within the retention, and at least this often.
+/// Customers are scanned ten times per retention period, and at least this often.
 const ROUND_MAX: Duration = Duration::from_secs(86_400);
 
 /// Whether a record points to a customer who is still active. Its history is part of theirs, and is kept as long.
@@ -32,7 +32,7 @@ async fn is_still_needed(context: &ShardContext, record: &CustomerState, retenti
     idle <= retention || end.customer.runs.iter().any(Run::is_active)
 }
 
-/// Goes round while this node owns the shard.
+/// Runs while this node owns the shard.
 pub(super) async fn run(context: Arc<ShardContext>, customers: Arc<ActiveCustomers>) {
     let Some(retention) = context.retention else {
         return std::future::pending().await;
@@ -60,7 +60,7 @@ pub(super) async fn run(context: Arc<ShardContext>, customers: Arc<ActiveCustome
                     workspace: customer.workspace.as_str().into(),
                     key: customer.customer.key.clone(),
                 };
-                // one that is refused is found in the next round
+                // If this is refused, the next round retries it.
                 let _ = customers.submit_inner(who, Arc::new(Input::Evict), Responder::none());
             }
         }

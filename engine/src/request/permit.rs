@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use tokio::sync::Notify;
 
-/// Counts what is under way, and tells when there is less of it.
+/// Counts requests in flight, and notifies waiters when one ends.
 #[derive(Debug, Default)]
 pub struct InFlight {
     count: AtomicUsize,
-    /// A limit below the one that has a name; 0: none.
+    /// A reduced limit, or 0 to use the configured one.
     limit: AtomicUsize,
     /// Whether anybody waits for `freed`. Notifying takes a lock even if nobody does.
     is_watched: AtomicBool,
@@ -16,7 +16,6 @@ pub struct InFlight {
 }
 
 impl InFlight {
-    /// How many are under way.
     pub fn count(&self) -> usize {
         self.count.load(Ordering::SeqCst)
     }
@@ -44,7 +43,7 @@ impl InFlight {
         self.limit.store(limit, Ordering::Relaxed);
     }
 
-    /// How many may be under way, if that is less than the limit that has a name.
+    /// The adaptive limit, which applies if it is below the configured one.
     pub fn limit(&self) -> usize {
         self.limit.load(Ordering::Relaxed)
     }
@@ -70,14 +69,14 @@ impl InFlight {
     }
 }
 
-/// A place among what is under way: in the node, the shard, the customer.
+/// Counts one request towards the in-flight limits of its node, shard and customer.
 #[derive(Debug)]
 pub struct Permit {
     all_in_flight: [Arc<InFlight>; 3],
 }
 
 impl Permit {
-    /// Takes a place in all three, or names the one that is full.
+    /// Acquires all three slots, or names the limit that has been reached.
     pub fn take(
         node: &Arc<InFlight>,
         shard: &Arc<InFlight>,
@@ -91,7 +90,7 @@ impl Permit {
         ];
         for (i, (in_flight, limit, cause)) in wanted.iter().enumerate() {
             if !in_flight.try_take(*limit) {
-                // without a word: nothing has ended, and one who waits for that would be woken by its own try, forever
+                // Roll back without notifying. Otherwise a waiter's own failed attempt would wake it, in an endless loop.
                 for (taken, ..) in &wanted[..i] {
                     taken.count.fetch_sub(1, Ordering::AcqRel);
                 }

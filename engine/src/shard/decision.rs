@@ -26,47 +26,44 @@ use std::sync::Arc;
 
 pub use sojourn_journey::reason::{BACKDATED_CONSENT, TIME_REPAIR};
 
-/// One input of one customer, decided: applied wholly or not at all.
+/// The result of one input for one customer. It is applied atomically.
 #[derive(Clone, Debug)]
 pub struct Decision {
-    /// Its id.
     pub id: DecisionId,
-    /// The customer's decision before it.
+    /// The customer's previous decision.
     pub previous: Option<DecisionId>,
-    /// The workspace.
     pub workspace: String,
     /// The customer key.
     pub customer: Identifier,
     /// The customer's hash.
     pub hash: u64,
-    /// The owner's clock.
+    /// When the owner made the decision.
     pub at: Time,
-    /// The input's own time.
+    /// When the input occurred.
     pub occurred: Time,
-    /// What was decided on.
+    /// The input.
     pub cause: stored::cause::Cause,
-    /// The id under which a repetition is recognised, if it has one.
+    /// The input's deduplication key, if it has one.
     pub id_hash: Option<u128>,
-    /// What it changes in the customer record.
     pub change: CustomerChange,
-    /// What it does to each execution concerned.
+    /// One part for each affected execution.
     pub parts: Vec<DecisionPart>,
-    /// The catalog decided with.
+    /// The catalog position that the decision used.
     pub catalog: u64,
     /// A hash of the input's content.
     pub content: u64,
-    /// The signal's time lay ahead and was taken as `at`.
+    /// Whether the signal's time was in the future, and was replaced with `at`.
     pub time_ahead: bool,
-    /// What the sender should know.
+    /// Warnings for the sender.
     pub notes: Vec<String>,
-    /// The packed customers of this hash, when they were away: apply reads no history.
+    /// The packed customers of this hash if they were evicted, because apply never reads history.
     pub returned: Option<Bytes>,
-    /// The signal is an event in the trace of its customer: where every node knows traces.
+    /// Whether the signal is added to the customer's trace. Set only once every node supports traces.
     pub traced: bool,
     /// Set from feature level 8, where every replica counts the decision's messages and transitions.
     pub counted: Option<Counted>,
-    /// What becomes of the state, on the node that decided; elsewhere, and when it is read again, it is made from the events.
-    /// Not stored.
+    /// The resulting state, on the node that made the decision. It is not stored, so other replicas and replays derive it
+    /// from the events.
     pub outcome: Option<Outcome>,
 }
 
@@ -89,11 +86,10 @@ pub struct Counted {
     pub subscribed: Option<bool>,
 }
 
-// Debug builds compare the state that is taken over with the one that the events make. In a release build only
-// `sojourn cluster verify` finds a difference, for the other replicas do evolve.
+// Debug builds compare this with the state that the events produce. In release builds, only `sojourn cluster verify` detects
+// a difference from the other replicas, which apply the events.
 
-/// The state that a decision's events lead to, as its owner made it when it decided: applying takes it over, so that it is not
-/// made, and kept, twice.
+/// The state that the owner computed while deciding. Apply reuses it, which avoids computing and holding a second copy.
 #[derive(Clone, Debug)]
 pub struct Outcome {
     /// The customer record.
@@ -122,7 +118,7 @@ impl Decision {
         }
     }
 
-    /// Whether the history of its customer before it is past its retention.
+    /// Whether this decision expires all of its customer's earlier history.
     pub fn is_expiry(&self) -> bool {
         matches!(&self.cause, stored::cause::Cause::Leave(leave) if leave.expires)
     }
@@ -151,7 +147,7 @@ impl Decision {
         }
     }
 
-    /// Whether an idle customer leaves memory with it.
+    /// Whether this decision evicts an idle customer.
     pub fn evicts(&self, was_evicted: bool) -> bool {
         match &self.cause {
             stored::cause::Cause::Leave(leave) => !leave.stays,
@@ -164,7 +160,6 @@ impl Decision {
         matches!(&self.cause, stored::cause::Cause::Sweep(sweep) if Reason::of(&sweep.why) == Reason::TimeCorrected)
     }
 
-    /// From the stored bytes.
     pub fn decode(bytes: &Bytes) -> Result<Decision, Unreadable> {
         let message = stored::Decision::decode(bytes.clone()).map_err(|e| Unreadable {
             what: "a decision",
@@ -229,7 +224,7 @@ impl Decision {
     }
 }
 
-/// The id under which a repetition of this cause is recognised.
+/// The input's deduplication key, if it has one.
 pub fn id_hash_of(customer: u64, cause: &stored::cause::Cause) -> Option<u128> {
     use stored::cause::Cause;
     match cause {

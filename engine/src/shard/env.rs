@@ -3,17 +3,16 @@
 use crate::clock::Clock;
 use sojourn_cluster::Executor;
 
-/// The environment of a shard.
 #[derive(Clone, Debug)]
 pub struct ShardEnv {
     /// The wall clock.
     pub clock: Clock,
-    /// Threads, or tasks: where history is read that is not in memory.
+    /// Runs history reads, on threads or, in simulations, as tasks.
     pub executor: Executor,
 }
 
 impl ShardEnv {
-    /// This machine's own.
+    /// The real clock and threads.
     pub fn real() -> ShardEnv {
         ShardEnv {
             clock: Clock::Wall,

@@ -1,4 +1,4 @@
-//! What a replica has after it took history and state from another one, whatever happened on the way.
+//! A replica ends up with the same history and state as its source, however the transfer is interrupted.
 
 use super::shops::*;
 use sojourn_cluster::Machine;
@@ -8,11 +8,11 @@ use tokio::sync::mpsc::{self, error::TryRecvError};
 
 const CUSTOMERS: usize = 40;
 
-/// One who joins has everything, and goes on as all others do.
+/// Checks that a new replica has all the data, and applies later entries like the others.
 fn joined(world: &mut World, joins: &TestReplica) {
     world.follow_all(joins);
     joins.is_like(&world.first, CUSTOMERS);
-    // those away come back on what the new one knows, and some leave once more
+    // Reload the evicted customers from the new replica, and evict some again.
     let evicted: Vec<usize> = (0..CUSTOMERS)
         .filter(|n| {
             let state = joins.machine.state.lock();
@@ -60,7 +60,7 @@ fn one_who_joins_has_everything() {
     world.send(0..30, "shop.sang");
     world.usual();
     let snapshot = world.first.checkpoint();
-    // what follows is in memory only, there and here
+    // The following entries are only in memory on both replicas.
     world.send(30..35, "shop.opened");
     let joins = TestReplica::new();
     assert_eq!(joins.machine.history_upto(), None);
@@ -71,7 +71,7 @@ fn one_who_joins_has_everything() {
     assert_eq!(joins.machine.state.lock().history_up_to, snapshot.0.index);
     joined(&mut world, &joins);
 
-    // and it gives all of it to the next one
+    // The new replica can pass everything on to another.
     let snapshot = joins.checkpoint();
     let next = TestReplica::new();
     next.take(&joins, snapshot.0);
@@ -88,7 +88,7 @@ fn one_who_was_away_gets_the_rest_only() {
     world.follow(&back, 9);
     back.checkpoint();
     world.first.checkpoint();
-    // one away comes back and stays, one comes back and leaves, others leave
+    // One evicted customer is reloaded, one is reloaded and evicted again, and others are evicted.
     world.send([6, 7], "shop.opened");
     world.send([7], "shop.closed");
     world.send([7, 3], "leaves");
@@ -103,7 +103,7 @@ fn one_who_was_away_gets_the_rest_only() {
     assert!(bytes < all / 2, "{bytes} of {all} bytes");
     back.install(&snapshot).expect("it is installed");
     joined(&mut world, &back);
-    // who came back is not left over in the index
+    // The reloaded customer is no longer in the index.
     assert!(
         back.store()
             .evicted(SHARD, TestReplica::hash_of(6))
@@ -116,7 +116,7 @@ fn history_may_be_ahead_of_the_state() {
     let mut world = World::new();
     world.usual();
     let snapshot = world.first.checkpoint();
-    // after the cut: one away comes back for good, one comes back and leaves, one leaves, one ends
+    // After the checkpoint, one customer is reloaded, one is reloaded and evicted again, one is evicted and one ends.
     world.send([6, 7], "shop.opened");
     world.send([7, 0], "shop.closed");
     world.send([7, 3], "leaves");
@@ -128,7 +128,7 @@ fn history_may_be_ahead_of_the_state() {
     assert_eq!(joins.machine.history_upto(), Some(ahead.0));
     assert!(joins.machine.history_is_whole());
 
-    // it shows nothing that it has not applied; of those whom it cannot show it says that it is behind
+    // Reads return only applied data, or report that the replica is behind.
     let reference = TestReplica::new();
     world.follow(&reference, snapshot.0.index);
     for n in 0..CUSTOMERS {
@@ -161,7 +161,7 @@ fn history_may_be_ahead_of_the_state() {
     assert_eq!(ended(&joins), ended(&reference));
     joins.store().sound().expect("nothing is lost");
 
-    // half of the way, a checkpoint: the mark does not go back, and what follows makes no history twice
+    // A checkpoint halfway neither moves the mark back nor duplicates history.
     world.follow(&joins, snapshot.0.index + 3);
     assert_eq!(joins.machine.waiting_bytes(), 0);
     joins.checkpoint();
@@ -187,7 +187,7 @@ fn what_was_taken_by_half_does_no_harm_when_the_log_comes_instead() {
     for piece in &pieces[..pieces.len() - 1] {
         back.machine.take_history(piece).expect("it is taken");
     }
-    // nothing of it counts, and nothing of it is shown
+    // The partial transfer has no effect, and is invisible to reads.
     let reference = TestReplica::new();
     world.follow(&reference, 9);
     assert_eq!(back.machine.history_upto(), Some(position(9)));
@@ -197,7 +197,7 @@ fn what_was_taken_by_half_does_no_harm_when_the_log_comes_instead() {
             |of: &TestReplica| read::records(of, hash, 0).expect("they can be read").len();
         assert_eq!(records(&back), records(&reference));
     }
-    // the log comes instead, a checkpoint in the middle, and another process
+    // The replica catches up from the log instead, with a checkpoint and a restart along the way.
     world.follow(&back, 21);
     back.checkpoint();
     let late = back
@@ -230,7 +230,7 @@ fn what_was_taken_by_half_does_no_harm_when_the_log_comes_instead() {
 fn what_was_taken_by_half_is_replaced_by_another_one_s() {
     let mut world = World::new();
     world.shop.padding = 6_000;
-    // the two make their checkpoints at other places, so what they give is cut differently
+    // The two senders checkpoint at different positions, so their pieces have different boundaries.
     let second = TestReplica::new();
     let back = TestReplica::new();
     world.usual();
@@ -264,14 +264,14 @@ fn a_checkpoint_of_one_s_own_may_come_before_the_snapshot() {
     let back = TestReplica::new();
     world.follow(&back, 3);
     back.checkpoint();
-    // applied and not yet in its history when it takes that of another
+    // These entries are applied, but still buffered when the transfer arrives.
     world.follow(&back, 9);
     world.send(0..30, "shop.sang");
     let snapshot = world.first.checkpoint();
     back.take(&world.first, snapshot.0);
     back.checkpoint();
     assert_eq!(back.machine.history_upto(), Some(snapshot.0));
-    // it never comes to the installing: the log came first, and further
+    // The snapshot is never installed, because the log has overtaken it.
     world.usual();
     world.follow_all(&back);
     back.is_like(&world.first, CUSTOMERS);
@@ -313,7 +313,7 @@ fn a_snapshot_without_its_history_is_refused_and_changes_nothing() {
     assert_eq!(before, back.everything(CUSTOMERS));
     assert!(back.machine.history_is_whole());
     back.store().sound().expect("nothing is lost");
-    // at a start, though, history has lost what it had
+    // On a restart, however, the same gap means that history has lost data.
     let back = back.reopen();
     back.install(&snapshot).expect("the state can be read");
     assert!(!back.machine.history_is_whole());
@@ -350,7 +350,7 @@ fn while_a_state_comes_the_one_before_is_read() {
     );
     assert!(back.state().lock().dirty.is_empty());
     assert!(catalog.has_changed().expect("the machine lives"));
-    // the scheduler of the state before is let go
+    // The previous state's scheduler is disconnected.
     assert!(
         applied
             .try_recv()
@@ -422,7 +422,7 @@ fn forgetting_one_shard_leaves_the_others() {
     assert_eq!(before, world.first.everything(CUSTOMERS));
 }
 
-/// The numbers of what is lost go to other entries, which the shard does not learn of.
+/// The lost indexes are reused by entries that the shard never sees.
 #[test]
 fn a_log_that_lost_what_history_has_is_noticed() {
     let mut world = World::new();

@@ -1,4 +1,4 @@
-//! A shard's history as it goes from one replica to another: what a node that joins gets, and what it refuses.
+//! Tests transfers of a shard's history between replicas.
 
 mod joins;
 mod refusals;

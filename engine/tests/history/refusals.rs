@@ -1,4 +1,4 @@
-//! Pieces that are not what they should be: refused with the reason, and nothing counts.
+//! Invalid pieces are rejected with a reason, and have no effect.
 
 use super::shops::*;
 use bytes::Bytes;
@@ -7,7 +7,7 @@ use sojourn_cluster::Machine;
 use sojourn_journey::time::Span;
 use sojourn_proto::stored::{self, HistoryItem, HistoryPiece, history_item::Item};
 
-/// A piece as it is sent.
+/// Encodes a piece for sending.
 fn sealed(piece: &HistoryPiece) -> Vec<u8> {
     let body = piece.encode_to_vec();
     let mut out = vec![1];
@@ -193,7 +193,7 @@ fn what_is_no_history_of_this_shard_is_refused_and_nothing_counts() {
         let read = place.store().each_record(SHARD, |_, r| panic!("{r:?}"));
         read.expect("there are none");
     }
-    // after all that, it takes what is right
+    // A valid transfer still succeeds afterwards.
     place.take(&world.first, snapshot.0);
     place.install(&snapshot).expect("it is installed");
     place.is_like(&world.first, 30);
@@ -218,7 +218,7 @@ fn pieces_come_in_order_and_all_of_them() {
     take(0).expect("the first");
     take(1).expect("the second");
     assert!(taken().is_err_and(|why| why.contains("its mark is missing")));
-    // the same again from the beginning, and twice
+    // Repeat the transfer from the start, twice.
     for _ in 0..2 {
         for n in 0..pieces.len() {
             take(n).expect("in order");
@@ -250,13 +250,13 @@ fn what_one_does_not_have_one_does_not_give() {
         .machine
         .history_after(None, position(at.index + 3));
     assert!(further.is_err_and(|why| why.contains("history of shard 3 ends at entry")));
-    // one who has as much is given the mark only
+    // An up-to-date replica receives only the mark.
     let pieces = world.first.pieces(Some(at), at);
     let all: Vec<Item> = pieces.iter().flat_map(|p| items(&opened(p))).collect();
     assert!(matches!(&all[..], [Item::Mark(_)]), "{all:?}");
 }
 
-/// Receipts are given by day: of a day that is over here they are not taken, of one to come they are kept as tomorrow's.
+/// Receipts from expired days are dropped, and those from future days are filed under tomorrow.
 #[test]
 fn receipts_of_days_that_are_over_are_not_taken() {
     let mut world = World::new();
@@ -291,7 +291,7 @@ fn receipts_of_days_that_are_over_are_not_taken() {
     }
 }
 
-/// While one gives, it goes on: what is given is of one moment.
+/// A transfer is a consistent snapshot, although the sender keeps applying entries.
 #[test]
 fn what_is_given_is_of_the_moment_when_it_began() {
     let mut world = World::new();
@@ -307,7 +307,7 @@ fn what_is_given_is_of_the_moment_when_it_began() {
     let place = TestReplica::new();
     let first = given.next_piece().expect("read").expect("a piece");
     place.machine.take_history(&first).expect("it is taken");
-    // meanwhile those away come back, others leave, it makes checkpoints, and a day of receipts expires
+    // Meanwhile, customers are reloaded and evicted, checkpoints are written, and a day of receipts expires.
     let back: Vec<usize> = (0..30).filter(|n| n % 10 > 5).collect();
     world.send(back.clone(), "shop.opened");
     world.send((0..30).filter(|n| n % 10 == 4), "leaves");

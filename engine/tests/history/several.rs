@@ -1,4 +1,4 @@
-//! Replicas on real groups, on real logs and sockets: members come, snapshots break off, state is rebuilt.
+//! Tests joins, interrupted snapshots and rebuilds with real Raft groups, logs and sockets.
 
 use super::shops::*;
 use sojourn_cluster::sim::{Intercepted, Interceptor};
@@ -55,7 +55,7 @@ struct Node {
     group: Group,
 }
 
-/// With whom a node begins the group; `None`: it joins.
+/// The group's initial voters, or `None` for a node that joins.
 type Voters = Option<Vec<NodeId>>;
 
 impl Node {
@@ -103,7 +103,7 @@ impl Node {
         matches!(&*self.group.role().borrow(), Role::Owner { .. })
     }
 
-    /// Everything in memory goes; the disk stays.
+    /// Stops the node, and keeps only its disk.
     async fn stop(self) -> TestReplica {
         self.host.close().await;
         let Node {
@@ -216,7 +216,7 @@ async fn a_third_replica_gets_everything_though_the_snapshot_breaks_off() {
     assert!(pieces > 10, "{pieces} pieces, some of them twice");
     assert!(nodes[2].machine.history_is_whole());
 
-    // it becomes owner, and those who are away come back on what it was given
+    // The new replica becomes the owner, and reloads evicted customers from the history that it received.
     let voters = BTreeSet::from([1, 2, 3]);
     leads.change_voters(voters, soon()).await.expect("changed");
     leads.caught_up(3, soon()).await.expect("it keeps up");
@@ -232,7 +232,7 @@ async fn a_third_replica_gets_everything_though_the_snapshot_breaks_off() {
     send(&nodes, &mut shop, &evicted[..2], "leaves").await;
     agree(&nodes).await;
 
-    // without its checkpoints, its state is rebuilt from the history that it was given
+    // Without its checkpoints, it rebuilds its state from that history.
     let last = nodes[2].checkpoint_and_purge().await;
     let third = nodes.pop().expect("the third");
     let place = third.stop().await;
@@ -244,7 +244,7 @@ async fn a_third_replica_gets_everything_though_the_snapshot_breaks_off() {
     acquaint(&nodes);
     agree(&nodes).await;
 
-    // and once more from nothing, after its history was forgotten
+    // It joins again from scratch after its history has been deleted.
     let place = nodes.pop().expect("the third").stop().await;
     place.store().forget_shard(SHARD).expect("it is forgotten");
     for folder in ["checkpoints", "log"] {

@@ -1,4 +1,4 @@
-//! Replicas of one shard, each with a history of its own on disk, and a shop whose customers they know.
+//! Test replicas with their own history on disk, and a shop that generates their decisions.
 
 use bytes::Bytes;
 use prost::Message;
@@ -66,7 +66,7 @@ impl Replica for TestReplica {
     }
 }
 
-/// A chunk after the other, and the position that they cover.
+/// A checkpoint's position and chunks.
 pub type Snapshot = (Position, Vec<Vec<u8>>);
 
 impl TestReplica {
@@ -86,7 +86,7 @@ impl TestReplica {
         TestReplica { dir, machine }
     }
 
-    /// The same disk in another process: nothing is left in memory, and no state is taken back yet.
+    /// Simulates a restart, without restoring the state yet.
     pub fn reopen(self) -> TestReplica {
         let TestReplica { dir, machine } = self;
         drop(machine);
@@ -102,7 +102,7 @@ impl TestReplica {
         self.machine.state.lock().applied
     }
 
-    /// Makes a checkpoint of what is applied, and gives all of it.
+    /// Writes and returns a full checkpoint.
     pub fn checkpoint(&self) -> Snapshot {
         let at = position(self.applied());
         let mut cut = self.machine.cut(at, true);
@@ -116,7 +116,7 @@ impl TestReplica {
         (at, chunks)
     }
 
-    /// All pieces of its history behind what another one has.
+    /// The pieces of history after a position.
     pub fn pieces(&self, after: Option<Position>, upto: Position) -> Vec<Vec<u8>> {
         let given = self.machine.history_after(after, upto).expect("it has it");
         let mut given = given.expect("it keeps history");
@@ -127,7 +127,7 @@ impl TestReplica {
         pieces
     }
 
-    /// Takes another one's history up to a position; answers how many bytes came.
+    /// Receives another replica's history up to a position, and returns its size in bytes.
     pub fn take(&self, from: &TestReplica, upto: Position) -> usize {
         let pieces = from.pieces(self.machine.history_upto(), upto);
         for piece in &pieces {
@@ -137,7 +137,6 @@ impl TestReplica {
         pieces.iter().map(Vec::len).sum()
     }
 
-    /// Takes over a state.
     pub fn install(&self, snapshot: &Snapshot) -> Result<(), String> {
         let (at, chunks) = snapshot;
         self.machine.restore_begin();
@@ -155,7 +154,7 @@ impl TestReplica {
         customer_hash("default", &TestReplica::key(n))
     }
 
-    /// Everything that can be read of customers up to `n`, and what all of them have together.
+    /// All readable data of the first `n` customers, and of the shard as a whole.
     pub fn everything(&self, n: usize) -> Everything {
         let applied = self.applied();
         let mut timelines = Vec::new();
@@ -212,7 +211,7 @@ impl TestReplica {
         }
     }
 
-    /// The same.
+    /// Asserts that two replicas return the same data.
     #[track_caller]
     pub fn is_like(&self, other: &TestReplica, n: usize) {
         let (mine, theirs) = (self.everything(n), other.everything(n));
@@ -235,7 +234,7 @@ impl TestReplica {
 
 type Timeline = Vec<(u64, u32, Bytes)>;
 
-/// Everything that can be read of a replica.
+/// All of a replica's readable data.
 #[derive(Debug, PartialEq)]
 pub struct Everything {
     pub hash: u128,
@@ -256,7 +255,7 @@ fn open(dir: &TempDir) -> Arc<ShardMachine> {
     ))
 }
 
-/// Entry `index`: every hundred entries there is another leader.
+/// The position of an entry. The leader changes every hundred entries.
 pub fn position(index: u64) -> Position {
     Position {
         term: 1 + index / 100,
@@ -277,7 +276,7 @@ pub fn cover(at: Position) -> cluster::Cover {
     }
 }
 
-/// The shop, which decides on what a replica knows.
+/// Makes decisions on a replica's state.
 pub struct Shop {
     journey: Compiled,
     counter: u64,
@@ -311,7 +310,7 @@ impl Shop {
         data.into()
     }
 
-    /// Decides a signal, or that the customer leaves.
+    /// Decides a signal or an eviction.
     pub fn decide(&mut self, on: &impl Replica, n: usize, kind: &str) -> Decision {
         let key = TestReplica::key(n);
         let hash = customer_hash("default", &key);
@@ -414,7 +413,7 @@ pub struct World {
     next: u64,
 }
 
-/// An entry of the leader of this term and node, which decided it.
+/// Encodes an entry whose decisions were made by this term's leader.
 pub fn body_of(mut decisions: Vec<Decision>, (term, node): (u64, u64)) -> Bytes {
     for decision in &mut decisions {
         (decision.id.term, decision.id.node) = (term, node);
@@ -439,7 +438,7 @@ impl World {
         }
     }
 
-    /// Each of these is sent one signal, all in one entry.
+    /// Sends one signal to each customer, all in one entry.
     pub fn send(&mut self, customers: impl IntoIterator<Item = usize>, kind: &str) {
         let decisions: Vec<Decision> = customers
             .into_iter()
@@ -449,16 +448,16 @@ impl World {
         let body = body_of(decisions, (at.term, at.node));
         self.log.push((self.next, body.clone()));
         self.first.machine.apply(at, EntryKind::Decisions, &body);
-        // the entries between are of other kinds
+        // Leave a gap for other kinds of entry.
         self.next += 3;
     }
 
-    /// A replica applies the log from where it is up to an index.
+    /// Applies the log to a replica, up to the index `to`.
     pub fn follow(&self, replica: &TestReplica, to: u64) {
         World::replay(&self.log, replica, to);
     }
 
-    /// A replica applies a log from where it is up to an index.
+    /// Applies the log to a replica, up to the index `to`.
     pub fn replay(log: &[(u64, Bytes)], replica: &TestReplica, to: u64) {
         let applied = replica.applied();
         for (index, body) in log {
@@ -473,7 +472,7 @@ impl World {
         self.follow(replica, u64::MAX);
     }
 
-    /// Thirty customers: of each ten, some are active, some over, some away, and all have sung without being heard.
+    /// Creates thirty customers. Each ten include active, ended and evicted ones, and all have an unmatched signal.
     pub fn usual(&mut self) {
         self.send(0..30, "shop.opened");
         self.send(0..30, "shop.sang");
@@ -483,7 +482,7 @@ impl World {
 }
 
 impl TestReplica {
-    /// The ids of all signals in its history, and their places.
+    /// The log index and ID hash of every signal in history.
     pub fn ids(&self) -> Vec<(u64, u128)> {
         let mut ids = Vec::new();
         let read = self.store().each_record(SHARD, |_, record| {

@@ -1,4 +1,4 @@
-//! A test is the truth: the simulator and the engine give the same receipts and events.
+//! The simulator and the engine give the same receipts and events.
 //!
 //! The results of actions come from outside the engine, so it receives those that the simulator's outbox decides.
 

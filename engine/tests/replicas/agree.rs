@@ -1,4 +1,4 @@
-//! The same entries, the same state; a decision counts only on the state that it was made on.
+//! The same entries produce the same state, and a decision applies only to the state that it was made on.
 
 use crate::{Both, Owner, WAY, log, take};
 use bytes::Bytes;
@@ -13,13 +13,13 @@ use tokio::time::Instant;
 #[test]
 fn replicas_that_applied_the_same_entries_have_the_same_hash() {
     let (mut owner, mut follower) = (ShardState::default(), ShardState::default());
-    // in the future: everything has been idle since before it, so everything is packed
+    // An idle cutoff in the future packs every bucket.
     let always = Instant::now() + Duration::from_secs(3_600);
     for (index, decision) in (1..).zip(log(5)) {
         let bytes = decision.encode();
         let applied = Verdict::Applied { index, sub: 0 };
         assert_eq!(take(&mut owner, index, &decision, &bytes), applied);
-        // the follower knows the bytes only, and keeps nothing awake
+        // The follower sees only the encoded decisions, and keeps every bucket packed.
         let read = Decision::decode(&bytes).expect("what was written can be read");
         assert_eq!(take(&mut follower, index, &read, &bytes), applied);
         follower.pack_idle(always, usize::MAX);
@@ -36,7 +36,7 @@ fn a_decision_on_another_state_is_ignored_by_all_and_changes_nothing() {
     let mut owner = Owner::new(1);
     let begun: Vec<Decision> = WAY[..2].iter().map(|kind| owner.decide(kind)).collect();
     let next = owner.decide("bank.A_PREACCEPTED");
-    // an owner of before, which did not see `next`, decides on the same state
+    // A former owner, which has not seen `next`, decides on the same state.
     let mut before = Owner::new(1);
     before.epoch = 99;
     for kind in &WAY[..2] {
@@ -73,7 +73,7 @@ fn a_decision_on_another_state_is_ignored_by_all_and_changes_nothing() {
         .expect("the customer is known");
     assert_eq!(customer.last, Some(next.id));
 
-    // nobody known, and a predecessor that never was: nothing is made
+    // A decision with a nonexistent predecessor does not create a customer.
     let mut stranger = Owner::new(2);
     stranger.decide(WAY[0]);
     let orphan = stranger.decide(WAY[1]);
@@ -97,7 +97,7 @@ fn who_is_away_comes_back_as_they_left_and_only_so() {
     let mut both = Both::default();
     let mut owner = Owner::new(1);
     both.take(&owner.decide(WAY[0]));
-    // with an active execution they stay, whatever is asked
+    // A customer with an active execution is never evicted.
     assert_eq!(
         both.take(&owner.leave()),
         Verdict::Applied { index: 2, sub: 0 }
@@ -145,7 +145,7 @@ fn who_is_away_comes_back_as_they_left_and_only_so() {
     let customer = customer.expect("it can be read").expect("they are back");
     assert_eq!((customer.last, customer.recent.len()), (Some(right.id), 4));
     assert_eq!(customer.customer.runs.len(), 1);
-    // the same once more is another decision's chance no more
+    // Applying the same decision again has no effect.
     assert_eq!(both.take(&right), Verdict::Ignored);
 }
 

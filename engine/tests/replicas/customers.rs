@@ -1,4 +1,4 @@
-//! What a decision does to a customer's executions, and what is kept of them in memory and in history's lists.
+//! Tests how decisions change a customer's executions, in memory and in history's indexes.
 
 use crate::{Both, Owner, WAY, take};
 use prost::Message;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// An execution of a customer: journey, instance, run.
 type Which = (&'static str, Option<&'static str>, u32);
 
-/// Four that differ in one thing each from the first.
+/// One execution, and three that each differ from it in one field.
 const FOUR: [Which; 4] = [
     ("loan", None, 1),
     ("loan", None, 2),
@@ -25,7 +25,7 @@ const FOUR: [Which; 4] = [
     ("other", None, 1),
 ];
 
-/// Events of the first, as they would be of another.
+/// Builds a part that applies these events to another execution.
 fn part_of(events: &[Event], (journey, instance, run): Which) -> DecisionPart {
     let mut events = events.to_vec();
     for event in &mut events {
@@ -244,7 +244,7 @@ fn a_packed_customer_tells_when_something_is_due_and_since_when_nothing_can_be()
     for slot in kept(state(Vec::new())) {
         assert_eq!((slot.next_due(), slot.idle_since()), (None, Some(Time(7))));
     }
-    // what is cut within its head, or begins otherwise, is refused
+    // A truncated header or an unknown format is rejected.
     let packed = pack(&vec![state(Vec::new())]);
     for bad in [&packed[..0], &packed[..1], &packed[..9], &[9; 40]] {
         assert!(unpack(bad).is_err(), "{bad:?}");

@@ -1,5 +1,5 @@
-//! What replicas agree on: the same entries give the same state to the bit, however it is kept in memory, and a
-//! decision is applied only to the very state it was decided on.
+//! The same entries produce identical state on every replica, however it is held in memory. A decision applies only to the
+//! state that it was made on.
 
 mod agree;
 mod customers;
@@ -62,7 +62,7 @@ impl Owner {
         }
     }
 
-    /// Decides a signal on its pending state, and goes on from there.
+    /// Decides a signal, and advances the pending state.
     fn decide(&mut self, kind: &str) -> Decision {
         let at = Time::parse("2026-01-05T09:00:00Z")
             .expect("a time")
@@ -140,7 +140,7 @@ impl Owner {
         }
     }
 
-    /// The customer leaves memory.
+    /// Decides the customer's eviction.
     fn leave(&mut self) -> Decision {
         let state = self.state.clone();
         let mut decision = self.decide(WAY[2]);
@@ -156,7 +156,7 @@ impl Owner {
     }
 }
 
-/// What a group of several customers decided, as the log has it.
+/// A log of decisions for several customers.
 fn log(customers: usize) -> Vec<Decision> {
     let mut owners: Vec<Owner> = (0..customers).map(Owner::new).collect();
     WAY.iter()
@@ -173,7 +173,7 @@ fn take(state: &mut ShardState, index: u64, decision: &Decision, bytes: &Bytes) 
     apply(state, index, 0, decision, bytes).expect("the state can be read")
 }
 
-/// An owner's replica, and one that knows the bytes only and keeps nothing awake.
+/// The owner's replica, and a follower that sees only encoded decisions and keeps every bucket packed.
 #[derive(Default)]
 struct Both {
     owner: ShardState,

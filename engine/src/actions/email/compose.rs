@@ -1,4 +1,4 @@
-//! From an action to a message. Users' values stay text, in headers and in HTML.
+//! Builds an email from an action. Users' values are escaped in both headers and HTML.
 
 use super::headers::{address_header, header, subject_header};
 use super::links::{self, Links};

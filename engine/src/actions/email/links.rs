@@ -60,7 +60,6 @@ pub struct Provenance {
 /// The data in a link.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MailLink {
-    /// The workspace.
     pub workspace: String,
     /// The customer whose execution sent the email.
     pub customer: Identifier,

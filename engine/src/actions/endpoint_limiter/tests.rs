@@ -20,7 +20,6 @@ fn failing() -> EndpointHealth {
     }
 }
 
-/// Waits for the turn of a place.
 fn turn(place: Ticket, endpoint: &v1::Endpoint) -> impl Future<Output = Option<Turn>> + use<> {
     let endpoint = endpoint.clone();
     async move { place.turn(|| Some(endpoint.clone()), pending::<()>).await }
@@ -32,7 +31,7 @@ async fn the_order_is_that_of_the_queue_whichever_is_polled_first() {
     let places: Vec<Ticket> = (0..20).map(|_| limiter.enqueue(Normal)).collect();
     let order: Arc<Mutex<Vec<usize>>> = Arc::default();
     let mut tasks = tokio::task::JoinSet::new();
-    // the last is polled first
+    // Poll them in reverse order.
     for (n, place) in places.into_iter().enumerate().rev() {
         let order = order.clone();
         tasks.spawn(async move {
@@ -162,11 +161,11 @@ async fn a_changed_endpoint_closes_its_breaker_and_is_gone_to_at_once() {
     let turn = waiting.await.expect("a turn");
     assert_eq!(turn.endpoint(), &new);
     assert_eq!(start.elapsed(), Duration::ZERO);
-    // what ends late says nothing of the new one
+    // A late failure does not count against the updated endpoint.
     under_way.ended(failing());
     trial.ended(failing());
     assert_eq!(limiter.state(&new, Default::default()).failures, 0);
-    // and nothing waits for one that is deleted
+    // Deleting the endpoint ends the wait.
     tx.send_replace(None);
     let gone = limiter
         .enqueue(Normal)
@@ -200,7 +199,7 @@ async fn one_that_is_gone_gets_nothing_until_it_is_put_again_as_it_was() {
     assert_eq!(shown.breaker(), v1::Breaker::Open);
     assert!(shown.disabled && shown.open_until.is_none());
     assert_eq!((shown.waiting, shown.error.as_str()), (1, "410 Gone"));
-    // the catalog says so too: now every node knows, also after a restart
+    // The catalog records it too, so every node knows, even after a restart.
     let disabled = v1::Endpoint {
         disabled: Some(v1::EndpointDisabled {
             at: 7,
@@ -241,7 +240,7 @@ async fn the_rate_holds_whatever_the_concurrency() {
             .expect("a turn");
         turn.ended(EndpointHealth::Done);
     }
-    // four at once, eight more in two seconds
+    // Four at once, then eight more in two seconds.
     let took = start.elapsed();
     let about = Duration::from_millis(1_990)..Duration::from_millis(2_100);
     assert!(about.contains(&took), "{took:?}");

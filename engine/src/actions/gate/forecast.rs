@@ -32,7 +32,6 @@ pub type Prediction = Result<Time, Refusal>;
 pub struct Refusal {
     /// The name in the API.
     pub code: &'static str,
-    /// The explanation.
     pub reason: String,
 }
 
@@ -40,7 +39,6 @@ impl Refusal {
     /// The code whose reasons are error messages, which may differ for each customer.
     pub const UNRENDERABLE: &'static str = "unrenderable";
 
-    /// A refusal with a code and an explanation.
     pub fn new(code: &'static str, reason: impl Into<String>) -> Refusal {
         let reason = reason.into();
         Refusal { code, reason }
@@ -78,7 +76,6 @@ pub struct Forecast<'a> {
     pub context: &'a ActionContext,
     /// The customer's shard.
     pub shard: &'a Arc<ShardContext>,
-    /// The workspace.
     pub workspace: &'a str,
     /// The stored record, unless the customer is new.
     pub record: Option<&'a CustomerState>,

@@ -45,7 +45,7 @@ impl Scheduler {
         }
     }
 
-    /// A journey lets its executions move again.
+    /// Schedules releases for the executions of a resumed journey.
     pub(super) fn reopen(&mut self, workspace: &str, journey: &str) {
         let mut releases = VecDeque::new();
         let mut paused = Vec::new();
@@ -65,7 +65,7 @@ impl Scheduler {
         }
     }
 
-    /// An endpoint was put: nobody waits for the end of a pause that its old state made long.
+    /// Makes an endpoint's pending retries due now. It has been saved again, so their backoff no longer applies.
     pub(super) fn hurry(&mut self, workspace: &str, endpoint: &str) {
         let now = self.context.env.clock.now();
         let mut waiting = Vec::new();

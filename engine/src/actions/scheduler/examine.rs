@@ -240,7 +240,7 @@ impl Scheduler {
                         allowance.count(Daily::Actions, 1, now);
                     }
                 }
-                // A worker is sending it already, so its result tells the truth.
+                // A worker is already sending it, so wait for the actual result.
                 _ if is_work && self.board.is_leased(&item()) => work.push(item()),
                 (Standing::Queued, _) if !self.context.may_send(&customer.workspace) => {
                     self.block(&ours.0);
@@ -258,7 +258,7 @@ impl Scheduler {
             }
         }
         if self.busy.contains(&ours) {
-            // its answer looks again
+            // The reply to the input in flight triggers another examination.
             return next;
         }
         let (who, key) = ours;
@@ -272,7 +272,7 @@ impl Scheduler {
                 self.start(who, key, execution.next, input, false);
                 return next;
             }
-            // what is due meanwhile takes its place in the queue of what waits
+            // Timers that come due meanwhile join the execution's queue of held inputs.
             later(now.plus(LATER));
         }
         if let Some(timer) = owed::next_timer(execution).filter(|_| !is_behind) {

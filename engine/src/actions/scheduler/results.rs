@@ -25,7 +25,7 @@ impl Scheduler {
             if let Some(result) = forward {
                 return self.forward(ours, result);
             }
-            // it is not there any more: this result is not needed
+            // The execution no longer exists, so the result is not needed.
             let (who, key) = ours;
             let hash = who.hash;
             self.finish(&(who, key, number));
@@ -42,7 +42,7 @@ impl Scheduler {
             customer: ours.0,
             key: ours.1,
             next,
-            // it stays marked as being attempted until its result is applied
+            // The action counts as running until its result is applied.
             result_of: Some(number),
             forward,
             once: false,

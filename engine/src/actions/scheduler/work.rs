@@ -1,4 +1,4 @@
-//! Calls and tasks: put on the board of the shard, and taken back from workers whose time is over.
+//! Offers calls and tasks on the shard's work board, and reclaims calls whose leases have expired.
 
 use super::{Scheduler, Sent};
 use crate::actions::attempt::retry_after;
@@ -12,7 +12,7 @@ use sojourn_journey::time::Time;
 use sojourn_proto::v1;
 use std::time::Duration;
 
-/// Workers that went away before a call is given to the next one only after a pause: perhaps it is the call.
+/// After this many expired leases, a call is offered again only after a delay, in case it is what crashes the workers.
 const AT_ONCE: u32 = 3;
 
 impl Scheduler {
@@ -32,7 +32,7 @@ impl Scheduler {
         self.runner.staff_refusal(&customer.workspace, to)
     }
 
-    /// Calls that were not answered in time are owed again, to the next worker that takes them.
+    /// Makes calls with expired leases available to the next worker.
     pub(super) fn take_back(&mut self, now: Time) {
         for item in self.board.expired(now) {
             let ours = (item.customer, item.key);

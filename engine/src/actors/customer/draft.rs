@@ -252,7 +252,7 @@ impl AwakeCustomer {
         }
     }
 
-    /// The pending state becomes what it will be once the decision is applied.
+    /// Advances the pending state to what it will be once the decision is applied.
     fn take_over(&mut self, decision: &Decision) {
         let Some(outcome) = &decision.outcome else {
             return;

@@ -18,19 +18,18 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 
-/// What a part is decided with.
 #[derive(Clone, Copy)]
 pub(super) struct PartContext<'a> {
     pub input: &'a Arc<Input>,
     pub customer: &'a Arc<Customer>,
     pub workspace: &'a WorkspaceView,
     pub moment: Moment,
-    /// The signal is for others: this execution only learns that the customer record changed.
+    /// Whether the signal is for other executions, so that this one only sees the change to the customer.
     pub touched: bool,
 }
 
 impl AwakeCustomer {
-    /// Has one execution decide its part.
+    /// Asks one execution's actor to decide its part.
     pub(super) async fn part(
         &mut self,
         context: PartContext<'_>,

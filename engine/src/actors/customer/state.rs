@@ -30,7 +30,7 @@ pub(super) enum Unread {
     Evicted,
     /// This decision evicts the record. The pending state lacks what only apply knows.
     Left(DecisionId),
-    /// This decision was made on a pending state that has been discarded, so the record is unknown until its fate is.
+    /// The record is unknown until this decision, which was made on a discarded pending state, is applied or ignored.
     Until(DecisionId),
 }
 
@@ -98,7 +98,7 @@ impl AwakeCustomer {
     /// Waits until a decision has been applied or ignored. Only applied decisions are in the trace and the history.
     pub(super) async fn await_decision(&self, id: Option<DecisionId>) {
         if let Some(fate) = id.and_then(|id| self.context.pending.fate_of(id)) {
-            // The sender is dropped once the decision's fate is known.
+            // The sender is dropped once the decision's outcome is known.
             let _ = fate.await;
         }
     }

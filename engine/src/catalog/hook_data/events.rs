@@ -31,7 +31,6 @@ fn number_from(key: &[u8]) -> Option<u64> {
 }
 
 impl EventList {
-    /// The number of entries.
     pub fn entries(&self) -> usize {
         self.by_number.len()
     }

@@ -11,7 +11,6 @@ pub struct Kept<'a> {
     pub hook: &'a str,
     /// Whether it waits for its record's customer, rather than for a replay.
     pub is_waiting: bool,
-    /// The event.
     pub event: KeptEvent,
     content: Content,
     /// The keys of the customers to whom its records lead.

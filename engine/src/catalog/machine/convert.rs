@@ -9,7 +9,6 @@ use sojourn_proto::stored;
 use std::sync::Arc;
 
 impl CatalogState {
-    /// The stored form.
     pub fn to_parts(&self) -> CatalogParts {
         let rest = stored::Catalog {
             last_backup: self.cluster.last_backup.clone(),

@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::{Bound, RangeBounds};
 use std::sync::Arc;
 
-/// One key of one space gets another value, or is removed.
+/// A keyspace, a key and its new value, or `None` to delete it.
 pub(crate) type Change = (Arc<str>, UserKey, Option<UserValue>);
 type Table = BTreeMap<UserKey, UserValue>;
 pub(crate) type Tables = BTreeMap<Arc<str>, Arc<Table>>;
 
-/// A disk with history. What was committed and not synced is lost at a crash, from some batch on: as the journal of fjall
-/// keeps the order of batches, and each whole or not at all.
+/// A simulated disk. A crash loses any number of the latest unsynced batches. As in fjall's journal, batches are atomic and
+/// keep their order.
 #[derive(Default)]
 pub struct Memory {
     inner: Mutex<Inner>,
@@ -21,9 +21,9 @@ pub struct Memory {
 #[derive(Default)]
 struct Inner {
     now: Tables,
-    /// What is on disk.
+    /// The synced data.
     safe: Tables,
-    /// On the way there, the oldest first.
+    /// The unsynced batches, oldest first.
     unsynced: VecDeque<Vec<Change>>,
     /// The number of writes after which all writes fail.
     refuses_after: Option<u64>,
@@ -31,7 +31,7 @@ struct Inner {
 
 fn put(tables: &mut Tables, changes: &[Change]) {
     for (space, key, value) in changes {
-        // a space that was dropped meanwhile takes nothing any more
+        // Ignore writes to a keyspace that has since been dropped.
         let Some(table) = tables.get_mut(space) else {
             continue;
         };
@@ -65,8 +65,8 @@ impl Inner {
 }
 
 impl Memory {
-    /// The power goes: of the batches that were not synced, `kept(n)` of all `n` are on disk, the oldest ones. Nobody may
-    /// use it meanwhile. It refuses nothing afterwards.
+    /// Simulates a power failure, which the oldest `kept(n)` of the `n` unsynced batches survive. The store must not be in
+    /// use. This also clears injected failures.
     pub fn crash(&self, kept: impl FnOnce(usize) -> usize) {
         let mut inner = self.inner.lock();
         let kept = kept(inner.unsynced.len());
@@ -81,7 +81,7 @@ impl Memory {
         self.inner.lock().refuses_after = Some(writes);
     }
 
-    /// Nothing is refused any more, if nothing was yet.
+    /// Cancels [`Self::fail_after`]. A store that has already seen a failed write stays unusable.
     pub fn heal(&self) {
         self.inner.lock().refuses_after = None;
     }

@@ -35,7 +35,7 @@ pub(super) async fn run(shard: &Shard) {
         catalog.mark_unchanged();
         let (wanted, from) = wanted(&shard.context);
         if wanted.is_empty() {
-            // The context holds the sender.
+            // This cannot fail, because the context holds the sender.
             let _ = catalog.changed().await;
         } else if let Err(error) = sweep(shard, Arc::new(wanted), from).await {
             tracing::warn!(

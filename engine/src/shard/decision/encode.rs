@@ -16,7 +16,6 @@ use sojourn_proto::stored::{self, cause::Cause};
 const USUAL_BYTES: usize = 384;
 
 impl Decision {
-    /// The stored bytes.
     pub fn encode(&self) -> Bytes {
         let Decision {
             id,

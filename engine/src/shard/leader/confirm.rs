@@ -9,14 +9,13 @@ use sojourn_cluster::{Group, ProposeError};
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-/// Answers that share one confirmation, at most.
+/// The maximum number of replies per confirmation.
 const AT_ONCE: usize = 1_024;
 
-/// Where a leadership confirms its answers. With its end they go back: nothing was proposed for them.
+/// Queues replies for confirmation. If the leadership ends, their requests are rerouted, since nothing was proposed.
 pub type Confirm = mpsc::UnboundedSender<(Request, Reply)>;
 
-/// Confirms answers of one leadership, that of this (term, node), until the channel closes, or the group says that this
-/// node is not the owner.
+/// Confirms replies for the leadership of this term and node, until the channel closes or the node loses the shard.
 pub async fn run(
     group: Group,
     leader: (u64, u64),
@@ -25,8 +24,8 @@ pub async fn run(
     let mut gathered = Vec::new();
     while decided.recv_many(&mut gathered, AT_ONCE).await > 0 {
         let until = Instant::now() + limits::DEADLINE;
-        // what is read then is of this leadership's own time, or its term is over: an owner has applied an entry of its
-        // own term, and a later leadership confirms nothing before one of its own
+        // The read position belongs to this leadership unless its term has ended: an owner has applied an entry of its own
+        // term, and a later leadership confirms nothing until it has done the same.
         let read = group.read_index(until).await;
         let confirmed = match &read {
             Ok(at) => (at.term, at.node) == leader,
@@ -39,7 +38,7 @@ pub async fn run(
             request.reply(if confirmed { reply } else { Reply::NotOwner });
         }
         if let Err(ProposeError::NotOwner { .. }) = read {
-            // nor would the next be: what is decided now would only go back
+            // Later confirmations would fail too, so end the leadership.
             return;
         }
     }

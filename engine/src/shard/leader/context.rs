@@ -1,4 +1,4 @@
-//! What a shard's decisions are made with: its state, its history, the catalog and the rest of the cluster.
+//! The context of a shard's decisions: its state, its history, the catalog and the rest of the cluster.
 
 use crate::batch::listings::Listings;
 use crate::catalog::View;
@@ -67,39 +67,37 @@ pub trait Remote: Send + Sync {
         Box::pin(async { Ok(false) })
     }
 
-    /// The way to other records, for merges; `None` if there is none.
+    /// Access to other records, for merges.
     fn records(&self) -> Option<Arc<dyn Records>> {
         None
     }
 }
 
-/// What the actors of a shard need of it.
+/// The resources that a shard's actors share.
 pub struct ShardContext {
     /// The shard's number.
     pub shard: u16,
-    /// Its state.
     pub state: Shared,
     /// The node's history.
     pub history: Arc<Store>,
-    /// What was proposed and waits.
+    /// The decisions that have not been applied yet.
     pub pending: Arc<Pending>,
     /// How long a repeated signal is recognised; customers idle for longer leave memory.
     pub dedup_window: Span,
-    /// How long the history of idle customers is kept; `None`: forever.
+    /// How long an idle customer's history is kept; `None` keeps it forever.
     pub retention: Option<Span>,
     /// The node's connection to everything outside the shard.
     pub remote: Arc<dyn Remote>,
-    /// Its merges, where it is owned.
+    /// Merges in progress. Used only on the owner.
     pub merges: Merges,
-    /// Its scans for the members that batches enrol, where it is owned.
+    /// Scans for the members that batches enrol. Used only on the owner.
     pub(crate) listings: Listings,
     /// Its outgoing attempts.
     pub(crate) outlet: Outlet,
     /// How far its owner is behind with timers and actions.
     pub lag: Mutex<Lag>,
-    /// What it uses of its machine.
     pub env: ShardEnv,
-    /// What was read of the stages that executions went through.
+    /// A cache of the stages that executions have visited.
     pub stage_paths: StagePaths,
     pub(in crate::shard) earlier_stages: EarlierStages,
     pub(crate) old_ids: Mutex<OldIds>,
@@ -107,7 +105,7 @@ pub struct ShardContext {
     view: RwLock<Arc<View>>,
     pub(in crate::shard) level: ClusterLevel,
     decides_with: watch::Sender<u64>,
-    /// Signals go into traces from now on.
+    /// Whether signals are recorded in traces.
     traces: AtomicBool,
     no_match: AtomicU64,
     sample: Mutex<VecDeque<NoMatch>>,
@@ -116,17 +114,15 @@ pub struct ShardContext {
 /// A signal that concerned no execution.
 #[derive(Clone)]
 pub struct NoMatch {
-    /// The workspace.
     pub workspace: String,
-    /// When it came.
+    /// When the signal arrived.
     pub at: Time,
-    /// As it was sent.
     pub signal: v1::Signal,
     /// Whether it is also in a customer's history.
     pub is_recorded: bool,
 }
 
-/// Bytes of data and attributes up to which a sampled signal keeps them.
+/// A sampled signal keeps its data and attributes only up to this size.
 const SAMPLE_BYTES: usize = 4 << 10;
 
 impl ShardContext {
@@ -205,7 +201,7 @@ impl ShardContext {
         self.decides_with.subscribe()
     }
 
-    /// Counts a signal that concerned no execution, and keeps it among the newest of them, large data left out.
+    /// Counts a signal that concerned no execution, and adds it to the sample without any large data.
     pub fn no_match(&self, workspace: &str, sent: &v1::Signal, at: Time, is_recorded: bool) {
         self.no_match.fetch_add(1, Ordering::Relaxed);
         let mut kept = sent.clone();

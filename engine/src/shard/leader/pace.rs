@@ -8,21 +8,20 @@ use crate::request::InFlight;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// An entry that takes longer is slow: a good disk syncs in less than a millisecond, a bad one in tens.
+/// An entry counts as slow after this long. A good disk syncs in under a millisecond, and a bad one in tens of milliseconds.
 const SLOW: Duration = Duration::from_millis(250);
-/// However slow the group: so much is always admitted.
+/// The lowest limit, however slow the group is.
 const LEAST: usize = 64;
-/// How much more is admitted after an entry that was quick while there was hardly room.
+/// How much the limit rises after a fast entry, if it was nearly reached.
 const MORE: usize = 32;
 
-/// The pace of one shard.
 pub struct Pace {
     in_flight: Arc<InFlight>,
     limit: usize,
 }
 
 impl Pace {
-    /// Everything that may be admitted, is.
+    /// Starts at the maximum limit.
     pub fn new(in_flight: Arc<InFlight>) -> Pace {
         in_flight.set_limit(IN_FLIGHT_SHARD);
         Pace {
@@ -31,7 +30,7 @@ impl Pace {
         }
     }
 
-    /// How many requests from outside are under way in the shard: deciding, in the log, or about to be answered.
+    /// The number of external requests in flight in the shard.
     pub fn under_way(&self) -> usize {
         self.in_flight.count()
     }
@@ -74,10 +73,10 @@ mod tests {
             }
         }
         assert_eq!(permits.len(), LEAST);
-        // quick, and nearly full: more
+        // A fast entry near the limit raises it.
         pace.entry(Duration::from_millis(1));
         assert!(Permit::take(&node, &in_flight, &customers[LEAST]).is_ok());
-        // quick, and nearly empty: what there is suffices
+        // A fast entry far below the limit leaves it unchanged.
         permits.clear();
         let before = pace.limit;
         pace.entry(Duration::from_millis(1));

@@ -14,24 +14,24 @@ use std::collections::hash_map::Entry;
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot, watch};
 
-/// What waits for a decision's fate.
+/// Everything that is waiting for one decision's outcome.
 struct Waiter {
-    /// The request; `None` once it was answered that its fate is unknown.
+    /// `None` once the caller has been told that the outcome is unknown.
     request: Option<Request>,
     /// The hash of its customer.
     hash: u64,
-    /// Repetitions, which share its fate.
+    /// Duplicates of the request, which get the same outcome.
     followers: Vec<Request>,
-    /// Dropped with this, which wakes them: actors that decide only when its fate is known.
+    /// Dropping these wakes the customers that cannot decide until the outcome is known.
     watched: Vec<oneshot::Sender<()>>,
-    /// Requests that changed nothing and were decided on this decision: their answers leave when it is applied, and their
-    /// leadership has confirmed them.
+    /// Requests that changed nothing, but whose replies depend on this decision. They are answered once it is applied and
+    /// the leadership is confirmed.
     after: Vec<(Request, Reply, Confirm)>,
-    /// Its decision is in an entry that was given to the log.
+    /// Whether the decision has been submitted to the log.
     proposed: bool,
 }
 
-/// Answers once the leadership that decided it is confirmed; it may have ended.
+/// Sends a reply once its leadership, which may have ended, is confirmed.
 fn answer_confirmed(request: Request, reply: Reply, confirm: &Confirm) {
     if !request.input.is_from_outside() {
         return request.reply(reply);
@@ -41,7 +41,7 @@ fn answer_confirmed(request: Request, reply: Reply, confirm: &Confirm) {
     }
 }
 
-/// The fate of a decision stays unknown; what was only answered behind it can be asked again.
+/// Reports an unknown outcome. Requests that only depended on the decision can be retried.
 fn answer_unknown(waiter: Waiter, why: &str) {
     for request in waiter.request.into_iter().chain(waiter.followers) {
         request.reply(Reply::Unknown(why.to_owned()));
@@ -59,14 +59,14 @@ impl Waiter {
     }
 }
 
-/// Decisions under way, by the epoch and the number of their entry.
+/// The decisions in flight, by their entry's epoch and number.
 type Entries = HashMap<(u64, u64), Vec<Arc<Decision>>>;
 
-/// Those who wait, by the decision that they wait for.
+/// The waiters, indexed by decision and by customer.
 #[derive(Default)]
 struct Waiters {
     by_id: HashMap<DecisionId, Waiter>,
-    /// Those of each customer's hash, in the order in which they were made, with the ID hashes of their inputs.
+    /// Each customer hash's pending decisions in order, with their inputs' deduplication keys.
     by_hash: HashMap<u64, Vec<(DecisionId, Option<u128>)>>,
 }
 
@@ -91,12 +91,12 @@ impl Waiters {
     }
 }
 
-/// What this process decided and has not seen applied.
+/// The decisions that this process has made but not yet applied.
 #[derive(Default)]
 pub struct Pending {
     pub(in crate::shard) entries: Mutex<Entries>,
     waiters: Mutex<Waiters>,
-    /// Where requests go that must be decided again.
+    /// Receives the requests that must be decided again.
     again: Mutex<Option<mpsc::UnboundedSender<(DecisionId, Request)>>>,
 }
 
@@ -106,14 +106,14 @@ impl Pending {
         *self.again.lock() = Some(again);
     }
 
-    /// Gives back the room that the busiest moment has taken.
+    /// Frees the capacity left over from peak load.
     pub fn shrink(&self) {
         let mut waiters = self.waiters.lock();
         waiters.by_id.shrink_to_fit();
         waiters.by_hash.shrink_to_fit();
     }
 
-    /// Registers who asked, before the decision is proposed.
+    /// Registers a decision's request. Call this before proposing the decision.
     pub fn wait(&self, id: DecisionId, id_hash: Option<u128>, mut request: Request) {
         request.decided = true;
         let waiter = Waiter {
@@ -127,7 +127,7 @@ impl Pending {
         self.waiters.lock().insert(id, id_hash, waiter);
     }
 
-    /// Makes a repetition of a request in flight share its fate. Gives any other request back.
+    /// Attaches a duplicate to the original request in flight. Returns the request if there is no original.
     pub fn follow(&self, id_hash: u128, mut request: Request) -> Result<(), Request> {
         let Waiters { by_id, by_hash } = &mut *self.waiters.lock();
         let mut decisions = by_hash.get(&request.customer.hash).into_iter().flatten();
@@ -142,12 +142,12 @@ impl Pending {
         }
     }
 
-    /// The last decision of a customer's hash whose fate is not known yet.
+    /// The latest pending decision for a customer hash.
     pub fn last_of(&self, hash: u64) -> Option<DecisionId> {
         Some(self.waiters.lock().by_hash.get(&hash)?.last()?.0)
     }
 
-    /// Ends when the fate of a decision is known, or nothing more is to be heard of it; `None` when that is so already.
+    /// Resolves once a decision's outcome is known or no longer awaited. Returns `None` if the decision is not pending.
     pub fn fate_of(&self, id: DecisionId) -> Option<oneshot::Receiver<()>> {
         let mut waiters = self.waiters.lock();
         let waiter = waiters.by_id.get_mut(&id)?;
@@ -156,8 +156,8 @@ impl Pending {
         Some(fate)
     }
 
-    /// An answer that no decision carries, but that may have been decided on one in flight: it leaves when that is applied
-    /// and the leadership that decided it is confirmed to last still. Else the request goes back: nothing was proposed.
+    /// Sends a reply that has no decision of its own but may depend on a pending one, once that is applied and the
+    /// leadership is confirmed. Otherwise the request is rerouted, since nothing was proposed for it.
     pub fn answer_after(
         &self,
         id: Option<DecisionId>,
@@ -175,7 +175,7 @@ impl Pending {
         }
     }
 
-    /// The decisions of an entry of ours, so that they need not be decoded.
+    /// Takes the decisions of an entry that this process proposed, which saves decoding them.
     pub fn take_entry(&self, entry: &stored::Decisions) -> Option<Vec<Arc<Decision>>> {
         let mine = self.entries.lock().remove(&(entry.epoch, entry.entry))?;
         let same = mine.len() == entry.decisions.len()
@@ -221,8 +221,7 @@ impl Pending {
         }
     }
 
-    /// A state from another node has taken the place of this one's: what was proposed here may be in it, and is not seen
-    /// being applied.
+    /// Handles the installation of a snapshot, which may contain pending decisions that this replica will never see applied.
     pub fn overtaken(&self) {
         self.entries.lock().clear();
         let waiters = self.waiters.lock();
@@ -242,21 +241,19 @@ impl Pending {
         }
     }
 
-    /// The leadership has ended: what was not given to the log is known not to be applied; the rest is answered when it
-    /// is applied, or once it is known to be lost; what is neither within the deadline is unknown.
+    /// Resolves the pending decisions when a leadership ends. Those that were never proposed are known not to apply. The
+    /// others are answered once they are applied or known to be lost, or as unknown at the deadline.
     ///
-    /// It is lost once an entry of a later leader is applied here. The leaders of a log's entries never go back: an entry of
-    /// one leader follows none of a later one. Entries are applied in the order of the log, so behind that entry there is
-    /// none of an earlier leader. And a decision in an entry of another leader than the one that decided it is ignored on
-    /// every replica, so one that came into the log after its node had lost and regained the leadership is lost too. A
-    /// state that came from another node proves nothing, for what was proposed may be in it; see
+    /// A decision is lost once a later leader's entry is applied here, because no entry of an earlier leader can follow that
+    /// one. If its node regains leadership and only then appends it, every replica ignores it, because the entry's leader is
+    /// not the one that decided it. A snapshot proves nothing, since it may contain the decision; see
     /// [`Pending::overtaken`].
     pub fn abandon(self: &Arc<Self>, mut applied: watch::Receiver<Option<Position>>) {
         let mut waiters = self.waiters.lock();
         let ids = waiters.by_id.keys().copied();
         let (mut proposed, mut waiting): (Vec<DecisionId>, Vec<DecisionId>) =
             ids.partition(|id| waiters.by_id[id].proposed);
-        // in one order in every run of a simulated world
+        // Sort them so that simulations are reproducible.
         waiting.sort_unstable();
         let orphans: Vec<Waiter> = waiting
             .iter()
@@ -266,7 +263,7 @@ impl Pending {
         for request in orphans.into_iter().flat_map(Waiter::all) {
             request.reply(Reply::NotOwner);
         }
-        // an entry that is applied without them is decoded
+        // If one of these entries is still applied, it is decoded instead.
         self.entries.lock().clear();
         proposed.sort_unstable();
         let Some(latest) = proposed.last().map(|id| (id.term, id.node)) else {
@@ -298,7 +295,7 @@ impl Pending {
         self.waiters.lock().by_id.contains_key(&id)
     }
 
-    /// Known not to be applied: what waits may be tried elsewhere.
+    /// Reports that these decisions will never be applied, so their requests can be retried elsewhere.
     pub fn not_owner(&self, ids: &[DecisionId]) {
         for id in ids {
             let removed = self.waiters.lock().remove(*id);
@@ -308,7 +305,7 @@ impl Pending {
         }
     }
 
-    /// The fate of these stayed unknown until their deadline, and is waited for no more.
+    /// Reports an unknown outcome for decisions that have passed their deadline, and stops tracking them.
     fn unknown(&self, ids: &[DecisionId], why: &str) {
         for id in ids {
             let removed = self.waiters.lock().remove(*id);
@@ -318,8 +315,8 @@ impl Pending {
         }
     }
 
-    /// The same, while this leadership lasts: they may still be applied, so whatever comes for their customers is decided
-    /// only then, or when the leadership ends.
+    /// Reports an unknown outcome, but keeps tracking the decisions. They may still be applied, so their customers' next
+    /// inputs wait until then, or until the leadership ends.
     pub(in crate::shard) fn late(&self, ids: &[DecisionId], why: &str) {
         for id in ids {
             let mut waiters = self.waiters.lock();

@@ -14,11 +14,11 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
 
-/// Decisions in one entry, at most.
+/// The maximum number of decisions per entry.
 const BATCH_DECISIONS: usize = 1_024;
-/// Bytes in one entry, about.
+/// The target size of an entry.
 const BATCH_BYTES: usize = 1 << 20;
-/// How many turns of all other tasks an entry waits, at most, for customers that are deciding.
+/// The maximum number of times that the proposer yields to customers that are still deciding.
 const TURNS: usize = 8;
 
 /// An entry with this many decisions is not delayed to collect more.
@@ -37,7 +37,6 @@ fn commit_delay(decisions: usize, took: Duration) -> Duration {
 
 /// A decision on its way to the log.
 pub struct Proposal {
-    /// The decision.
     pub decision: Arc<Decision>,
     /// Its stored bytes.
     pub bytes: Bytes,
@@ -45,8 +44,8 @@ pub struct Proposal {
     pub audit: Option<Box<v1::AuditRow>>,
 }
 
-/// An entry costs as much for one decision as for many, so those get into it too that are being made this very moment: as
-/// long as more requests are under way than have been decided. Alone, a decision does not wait.
+/// Briefly collects more decisions while some requests in flight are undecided, because an entry costs about the same
+/// however many it has. A lone decision is not delayed.
 async fn gather(
     gathered: &mut Vec<Proposal>,
     proposals: &mut mpsc::UnboundedReceiver<Proposal>,
@@ -65,8 +64,8 @@ async fn gather(
     }
 }
 
-/// Proposes what it is given until the channel closes, or the group says that this node is not the owner. `stale`
-/// receives customers whose pending state cannot be trusted any more.
+/// Proposes decisions until the channel closes or this node loses the shard. `stale` receives the customers whose pending
+/// state must be discarded.
 pub async fn run(
     group: Group,
     pending: Arc<Pending>,
@@ -126,7 +125,7 @@ pub async fn run(
         next_at = begun + took + commit_delay(ids.len(), took);
         let Err(error) = outcome else { continue };
         for decided in hashes {
-            // the owner's loop may have ended: then every actor has
+            // If the owner's loop has ended, so have all the actors.
             let _ = stale.send(decided);
         }
         match error {
@@ -137,13 +136,13 @@ pub async fn run(
                 tracing::warn!(%error, "an entry was not proposed");
                 pending.not_owner(&ids);
                 if matches!(error, ProposeError::NotOwner { .. }) {
-                    // nor would the next be: what is decided now would only be refused
+                    // Later proposals would be refused too, so end the leadership.
                     return;
                 }
             }
             error => {
                 tracing::warn!(%error, decisions = ids.len(), "the outcome of a proposed entry is unknown");
-                // it may still be applied, and then its askers are answered by apply
+                // The entry may still be applied, in which case apply answers its callers.
                 let (pending, why) = (pending.clone(), error.to_string());
                 tokio::spawn(async move {
                     tokio::time::sleep_until(until).await;

@@ -27,9 +27,7 @@ const SCAN: usize = 128;
 pub enum Finding {
     /// An active execution that is past its stage's `stalled_after`.
     Stalled {
-        /// The journey.
         journey: String,
-        /// The stage.
         stage: String,
     },
     /// An action that has been given up, or has failed repeatedly.

@@ -27,18 +27,15 @@ pub struct Criteria {
     pub condition: Option<Expression>,
 }
 
-/// Where an execution stands. Many executions share each value.
+/// An execution's filterable state, apart from its times. Many executions share each value.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Standing<Text> {
-    /// The journey.
     pub journey: Text,
-    /// Its version.
     pub version: u32,
     /// The current stage.
     pub stage: Text,
     /// The outcome, or the empty text.
     pub outcome: Text,
-    /// The status.
     pub status: Status,
     /// Whether it has an incident.
     pub incident: bool,
@@ -49,7 +46,6 @@ pub struct Standing<Text> {
 }
 
 impl<'a, Text: From<&'a str>> Standing<Text> {
-    /// Reads it from an execution.
     pub fn of(e: &'a Execution) -> Standing<Text> {
         Standing {
             journey: e.journey.as_str().into(),
@@ -80,7 +76,6 @@ pub struct Times {
 const NEVER: i64 = i64::MIN;
 
 impl Times {
-    /// Reads them from an execution.
     pub fn of(e: &Execution) -> Times {
         Times {
             started: e.started.occurred.0,

@@ -19,17 +19,15 @@ use sojourn_proto::stored;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-/// Something that can be read from: one replica of a shard.
+/// Read access to one replica of a shard.
 pub trait Replica {
     /// The shard's number.
     fn shard(&self) -> u16;
-    /// Its state.
     fn state(&self) -> &Shared;
     /// The node's history.
     fn history(&self) -> &Arc<Store>;
 }
 
-/// Why something cannot be read.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// The state in memory.
@@ -38,20 +36,18 @@ pub enum ReadError {
     /// The history on disk.
     #[error(transparent)]
     History(#[from] Damaged),
-    /// A signal was decided before, and its record cannot be found.
+    /// A signal has a receipt, but its record is missing.
     #[error(
         "the record of this id, at log index {index}, is missing from the history; check it with `sojourn repair`"
     )]
     Missing {
-        /// Where it was.
         index: u64,
     },
-    /// A customer left memory, and is not in the history as they left.
+    /// History does not have an evicted customer's latest state.
     #[error(
         "the evicted customers with hash {hash:016x} are missing from the history or have changed; check it with `sojourn repair`"
     )]
     Lost {
-        /// The hash.
         hash: u64,
     },
     /// The history from before a merge is on a shard that did not answer.
@@ -59,22 +55,21 @@ pub enum ReadError {
         "a customer's history from before a merge is on a shard that is unavailable; try again"
     )]
     Elsewhere,
-    /// This replica's history and its state are not of the same moment: it is being given one of them by another node,
-    /// or has not applied as much as it was given. Nothing is lost.
+    /// This replica's history and state are at different positions, because it is receiving a snapshot or still catching up.
+    /// No data is lost.
     #[error(
         "this replica of shard {shard} is behind: it has applied the log up to entry {applied}, its history is at {history}; try again"
     )]
     Behind {
-        /// The shard.
         shard: u16,
         /// Log index of the last entry applied.
         applied: u64,
-        /// Up to which log index anything of its history is.
+        /// The highest log index in its history.
         history: u64,
     },
 }
 
-/// Why something is missing in history: because this replica is behind, or because it is lost.
+/// Returns `lost`, unless the data is missing only because this replica is behind.
 fn lost(replica: &impl Replica, lost: ReadError) -> ReadError {
     let (applied, restored) = {
         let state = replica.state().lock();
@@ -92,15 +87,12 @@ fn lost(replica: &impl Replica, lost: ReadError) -> ReadError {
     }
 }
 
-/// The customers of a hash, in memory or away, and their packed bytes in the latter case.
-///
-/// # Errors
-/// They cannot be read.
+/// The customers of a hash, with their packed bytes if they are evicted.
 pub fn bucket(
     replica: &impl Replica,
     hash: u64,
 ) -> Result<(Arc<Bucket>, Option<Bytes>), ReadError> {
-    // between the look and the read they may come back, and leave once more
+    // The customers may be reloaded and evicted again between the lookup and the read.
     for _ in 0..3 {
         let (slot, waiting) = {
             let state = replica.state().lock();
@@ -127,9 +119,8 @@ pub fn bucket(
     Err(lost(replica, ReadError::Lost { hash }))
 }
 
-/// A decision of history and its place.
+/// A decision from history, with its log index.
 pub struct Found {
-    /// The decision.
     pub decision: Decision,
     /// Log index.
     pub index: u64,
@@ -149,7 +140,7 @@ pub fn receipt(replica: &impl Replica, id: u128) -> Result<Option<(u64, u32)>, R
     }
 }
 
-/// The record of a signal or command, by the hash of its id.
+/// Finds the original decision on a signal or command by its deduplication key.
 pub fn first_answer(
     replica: &impl Replica,
     customer: u64,
@@ -174,7 +165,7 @@ pub fn first_answer(
             .history()
             .receipt(replica.shard(), id)?
             .map(|(index, _)| index)
-            // what this replica has not applied has not happened here yet
+            // Ignore entries that this replica has not applied yet.
             .filter(|index| *index <= applied),
     };
     let Some(index) = index else {
@@ -189,7 +180,7 @@ pub fn first_answer(
             }));
         }
     }
-    // receipts are dropped by the day, and may outlive a short retention
+    // Receipts expire by whole days, so they can outlive history with a short retention.
     if bucket(replica, customer)?
         .0
         .first()
@@ -197,20 +188,17 @@ pub fn first_answer(
     {
         return Ok(None);
     }
-    // known for certain, and what it did is not: better no answer than to do it twice
+    // This is certainly a duplicate, but its result is lost. Failing is safer than processing it twice.
     Err(lost(replica, ReadError::Missing { index }))
 }
 
 /// The decisions of a customer hash at one log index, in their order.
-///
-/// # Errors
-/// They cannot be read.
 pub fn decisions_at(
     replica: &impl Replica,
     customer: u64,
     index: u64,
 ) -> Result<Vec<Decision>, ReadError> {
-    // waiting first: a checkpoint that completes in between has it in the store
+    // Read the buffer before the store, so that a checkpoint in between can repeat a record but never hide one.
     let mut records = {
         let state = replica.state().lock();
         if index < state.waiting.erased_before(customer) {
@@ -232,9 +220,6 @@ pub fn decisions_at(
 }
 
 /// The records of a customer hash from a log index on, in log order.
-///
-/// # Errors
-/// They cannot be read.
 pub fn records(replica: &impl Replica, customer: u64, from: u64) -> Result<Vec<Record>, ReadError> {
     let mut all = Vec::new();
     records_while(replica, customer, from, |record| {
@@ -244,17 +229,14 @@ pub fn records(replica: &impl Replica, customer: u64, from: u64) -> Result<Vec<R
     Ok(all)
 }
 
-/// The same, those in the store, then those that wait, as long as `f` wants more: no more than that is read.
-///
-/// # Errors
-/// They cannot be read, or `f` says so.
+/// Visits stored and then buffered records in log order, and stops reading when `f` returns false.
 pub fn records_while(
     replica: &impl Replica,
     customer: u64,
     from: u64,
     mut f: impl FnMut(Record) -> Result<bool, ReadError>,
 ) -> Result<(), ReadError> {
-    // waiting first: a checkpoint that completes in between makes some appear twice, never vanish
+    // Read the buffer before the store, so that a checkpoint in between can repeat a record but never hide one.
     let (applied, from, waiting, trim) = {
         let state = replica.state().lock();
         let from = from.max(state.waiting.erased_before(customer));
@@ -275,7 +257,7 @@ pub fn records_while(
     let mut more = Ok(true);
     let history = replica.history();
     history.records_while(replica.shard(), customer, from, |record| {
-        // history may be ahead of what this replica has applied
+        // History may be ahead of this replica's state.
         if record.index > applied {
             return false;
         }
@@ -295,37 +277,30 @@ pub fn records_while(
     Ok(())
 }
 
-/// Which execution of which customer.
+/// Identifies one of a customer's executions.
 pub struct Wanted<'a> {
-    /// The journey.
     pub journey: &'a str,
     /// The instance key.
     pub instance: Option<&'a str>,
-    /// The run.
     pub run: u32,
 }
 
 /// An execution that ended and left memory.
 pub struct Ended {
-    /// Its place in the index.
     pub key: RunKey,
-    /// The workspace.
     pub workspace: String,
-    /// As it was in the end.
+    /// The final state.
     pub execution: Arc<Execution>,
 }
 
 /// Lists the ended executions in a range of keys, in key order and up to a limit.
-///
-/// # Errors
-/// They cannot be read.
 pub fn ended(
     replica: &impl Replica,
     from: RunKey,
     to: RunKey,
     at_most: usize,
 ) -> Result<Vec<Ended>, ReadError> {
-    // waiting first: a checkpoint that completes in between makes some appear twice, never vanish
+    // Read the buffer before the store, so that a checkpoint in between can repeat a record but never hide one.
     let (applied, deleted, waiting) = {
         let state = replica.state().lock();
         let waiting = &state.waiting;
@@ -365,9 +340,6 @@ pub fn ended(
 }
 
 /// An execution, from memory or, once it has ended, from the index.
-///
-/// # Errors
-/// It cannot be read.
 pub fn execution(
     replica: &impl Replica,
     customer: &CustomerState,
@@ -390,7 +362,7 @@ pub fn execution(
     }
 }
 
-/// An execution that ended before there was an index: from its timeline.
+/// Rebuilds an execution from its timeline, if it ended before the index existed.
 fn replayed(
     replica: &impl Replica,
     customer: &CustomerState,
@@ -417,10 +389,7 @@ fn replayed(
 /// The ended runs of one journey and instance that are searched for an adopted execution.
 const ENDED_OF_SLOT: usize = 100_000;
 
-/// The execution of an id, if it is one of this customer.
-///
-/// # Errors
-/// It cannot be read.
+/// Finds one of this customer's executions by ID.
 pub fn by_id(
     replica: &impl Replica,
     customer: &CustomerState,
@@ -463,20 +432,17 @@ fn ended_of(
     customer: &CustomerState,
     key: RunKey,
 ) -> Result<Option<Arc<Execution>>, ReadError> {
-    // of two customers of one hash, the other's may be there
+    // The entry may belong to another customer with the same hash.
     let ours = ended(replica, key, key, 1)?.into_iter().find(|e| {
         e.workspace == customer.workspace && e.execution.customer == customer.customer.key
     });
     Ok(ours.map(|e| e.execution))
 }
 
-/// Signals that [`signals_before`] gives at most.
+/// The maximum number of signals that [`signals_before`] returns.
 const SIGNALS_BEFORE: usize = 256;
 
-/// The signals of a customer that came before one of their executions began, the newest of them, oldest first.
-///
-/// # Errors
-/// They cannot be read.
+/// A customer's last signals before an execution started, oldest first.
 pub fn signals_before(
     replica: &impl Replica,
     customer: &CustomerState,

@@ -33,7 +33,7 @@ pub(crate) struct Taken {
     pub slot: Slot,
     /// Evicted customers that have been prefetched, or have not reached the history store yet.
     waiting: Option<Arc<[u8]>>,
-    /// Decisions that have not reached it yet.
+    /// Decisions that have not reached the history store yet.
     recent: Vec<Record>,
     erased_before: u64,
     trim: Option<Arc<Trim>>,

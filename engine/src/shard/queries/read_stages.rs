@@ -14,13 +14,13 @@ use sojourn_proto::stored::{DecisionMoves, PartMoves, event_moves::What};
 use sojourn_proto::v1;
 use std::sync::Arc;
 
-/// What a replica remembers.
+/// A replica's cache of visited stages.
 #[derive(Default)]
 pub struct StagePaths(Mutex<Known>);
 
 #[derive(Default)]
 struct Known {
-    /// Of stages and ends.
+    /// The interned names of stages and endings.
     names: Names,
     executions: Remembered<Arc<[StagePath]>>,
 }
@@ -32,7 +32,7 @@ struct StagePath {
     journey: String,
     instance: Option<String>,
     run: u32,
-    /// The numbers of their names.
+    /// The stages' interned names.
     stages: Vec<u32>,
     has_ended: bool,
     /// See [`StagesHere::adopted_in`].
@@ -84,7 +84,7 @@ pub(in crate::shard) fn stages_here(
     })
 }
 
-/// What is remembered of the customers of a hash, or else is read.
+/// The paths of a customer hash, from the cache or else from history.
 fn known(
     replica: &impl Replica,
     paths: &StagePaths,
@@ -104,7 +104,7 @@ fn known(
     Ok(found)
 }
 
-/// Reads what happened up to a log index.
+/// Reads the paths from history, up to a log index.
 fn read(
     replica: &impl Replica,
     paths: &StagePaths,
@@ -116,7 +116,7 @@ fn read(
         if record.index > applied {
             return Ok(false);
         }
-        // what came before is deleted with the next checkpoint
+        // The next checkpoint deletes everything before an expiry.
         if record.is_expiry() {
             found.clear();
         }
@@ -197,7 +197,7 @@ fn take(
         };
         let at = match (place, version) {
             (Some(at), None) => at,
-            // what has no begin here is damaged, and reported where it matters
+            // An execution without a start is damaged, which other reads report.
             (None, None) => continue,
             (_, Some(_)) => {
                 found.push(new_path());
@@ -227,7 +227,7 @@ pub(crate) fn detail(what: &What) -> Option<&'static str> {
         What::Migrated(_) => "(migrated)",
         What::Overdue(_) => "(overdue)",
         What::Stalled(_) => "(stalled)",
-        // a failed action is one already
+        // A failed action already has its own event.
         What::Incident(incident) if incident.action.is_none() => "(incident)",
         _ => return None,
     })

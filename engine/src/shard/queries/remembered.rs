@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-/// Names by numbers, from 1.
+/// Interns names as numbers, starting at 1.
 #[derive(Default)]
 pub(crate) struct Names {
     pub names: Vec<String>,
@@ -21,7 +21,7 @@ impl Names {
     }
 }
 
-/// For each hash what was read, with the hash of the last decisions of its customers then.
+/// A cached value for each customer hash, with the chain hash for which it is valid.
 pub(in crate::shard) struct Remembered<T> {
     customers: HashMap<u64, Known<T>>,
     bytes: usize,
@@ -33,7 +33,7 @@ struct Known<T> {
     value: T,
 }
 
-/// About how many bytes are kept for each shard; what has no more room is read again each time.
+/// The approximate size limit per shard. Values that do not fit are not cached.
 const MOST: usize = 16 << 20;
 
 impl<T> Default for Remembered<T> {
@@ -46,7 +46,7 @@ impl<T> Default for Remembered<T> {
 }
 
 impl<T: Clone> Remembered<T> {
-    /// `None`: nothing is known, or they have changed.
+    /// Returns `None` if nothing is cached, or the customers have changed since.
     pub fn get(&self, hash: u64, chain: u64) -> Option<T> {
         let known = self.customers.get(&hash);
         known
@@ -54,7 +54,7 @@ impl<T: Clone> Remembered<T> {
             .map(|known| known.value.clone())
     }
 
-    /// `bytes`: about how much memory the value takes.
+    /// `bytes` is the value's approximate size in memory.
     pub fn put(&mut self, hash: u64, chain: u64, bytes: usize, value: T) {
         if let Some(before) = self.customers.remove(&hash) {
             self.bytes -= before.bytes;

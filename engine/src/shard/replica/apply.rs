@@ -48,20 +48,20 @@ pub fn apply(
     state.journals.record(&decision.workspace, decision.hash);
     let was_evicted = matches!(state.buckets.get(&decision.hash), Some(Slot::Evicted(..)));
     if was_evicted {
-        // the owner has read it: what cannot be read here is of a newer version, and never skipped
+        // The owner could read this, so a failure means a newer format. The decision must not be skipped.
         let returned = decision.returned.as_ref().map(|b| unpack(b)).transpose()?;
         if !returned.is_some_and(|bucket| state.come_back(decision.hash, bucket, index)) {
             state.ignored += 1;
             return Ok(Verdict::Ignored);
         }
     } else if decision.is_expiry() {
-        // another customer of the same hash has brought them back meanwhile
+        // Another customer with the same hash has already reloaded the bucket.
         state.ignored += 1;
         return Ok(Verdict::Ignored);
     }
     let is_in_census = state.census.covers(decision.hash);
     let hourly_since = state.hourly_since();
-    // moved out and back, so that the bucket and the counters can be changed together
+    // Take the counters out temporarily, so that they and the bucket can both be borrowed mutably.
     let mut counters = std::mem::take(&mut state.counters);
     let mut traces = std::mem::take(&mut state.traces);
     let bucket = match state.bucket_mut(decision.hash) {
@@ -89,7 +89,7 @@ pub fn apply(
     let found_before = is_in_census.then(|| findings(bucket));
     let place = place.unwrap_or_else(|| {
         let fresh = Customer::new(decision.customer.clone());
-        // there is hardly ever a second, and a vector would make room for four
+        // Hash collisions are rare, and a plain push would allocate room for four.
         bucket.reserve_exact(1);
         bucket.push(CustomerState::new(decision.workspace.clone(), fresh, index));
         bucket.len() - 1
@@ -191,7 +191,7 @@ pub fn apply(
     Ok(Verdict::Applied { index, sub })
 }
 
-/// What history and the hourly counts keep of a decision beside its record.
+/// The index entries and hourly counts that a decision produces.
 #[derive(Default)]
 struct Notes<'a> {
     /// Entries, exits and messages.
@@ -235,7 +235,7 @@ fn change_customer<'a>(
     decision: &'a Decision,
     index: u64,
 ) {
-    // a quarantined execution stays as it is, whatever its events say
+    // A quarantined execution never changes, whatever its events are.
     let outcome = decision.outcome.as_ref();
     let outcome = outcome.filter(|_| to.quarantined.is_empty());
     #[cfg(debug_assertions)]
@@ -279,7 +279,7 @@ fn change_customer<'a>(
             let occurrences = Occurrence::among(before, &part.events, counted.by_event_time);
             notes.occurrences.extend(occurrences);
         }
-        // what a release takes is the first that waits
+        // A release takes the first queued input.
         let waited = match &decision.cause {
             Cause::Release(_) => before.and_then(|e| e.waiting.first().cloned()),
             _ => None,
@@ -333,7 +333,7 @@ fn change_customer<'a>(
     }
 }
 
-/// The execution of a command that concerns one which had left memory, as it was.
+/// The earlier state of a command's execution, if that was no longer in memory.
 fn left(decision: &Decision) -> Option<Arc<Execution>> {
     let Cause::Command(command) = &decision.cause else {
         return None;
@@ -342,7 +342,7 @@ fn left(decision: &Decision) -> Option<Arc<Execution>> {
     execution.map(Arc::new).ok()
 }
 
-/// What any other replica makes of a decision.
+/// The state that other replicas derive from a decision's events.
 #[cfg(debug_assertions)]
 fn evolved(before: &CustomerState, decision: &Decision, index: u64) -> CustomerState {
     let mut state = before.clone();

@@ -22,17 +22,14 @@ impl Buckets {
             .ok()
     }
 
-    /// How many there are.
     pub fn len(&self) -> usize {
         self.sorted.len() + self.added.len()
     }
 
-    /// Whether there is none.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The slot of a hash.
     pub fn get(&self, hash: &u64) -> Option<&Slot> {
         match self.position(*hash) {
             Some(at) => Some(&self.sorted[at].1),
@@ -40,7 +37,6 @@ impl Buckets {
         }
     }
 
-    /// The slot of a hash, to be changed.
     pub fn get_mut(&mut self, hash: &u64) -> Option<&mut Slot> {
         match self.position(*hash) {
             Some(at) => Some(&mut self.sorted[at].1),
@@ -64,7 +60,7 @@ impl Buckets {
         }
     }
 
-    /// All, in ascending order.
+    /// Iterates in hash order.
     pub fn iter(&self) -> impl Iterator<Item = (&u64, &Slot)> {
         self.iter_from(Bound::Unbounded)
     }
@@ -74,7 +70,7 @@ impl Buckets {
         self.iter().map(|(hash, _)| *hash).collect()
     }
 
-    /// Those from `start` on, in ascending order.
+    /// Iterates in hash order, from `start`.
     pub fn iter_from(&self, start: Bound<u64>) -> impl Iterator<Item = (&u64, &Slot)> {
         let skipped = self.sorted.partition_point(|(hash, _)| match start {
             Bound::Included(start) => *hash < start,

@@ -21,7 +21,7 @@ use std::sync::Arc;
 const CHUNK_BYTES: usize = 8 * 1024;
 const FORMAT: u8 = 1;
 
-/// A cut at one position.
+/// A shard's state at one log position, captured for a checkpoint.
 pub struct ShardCut {
     shard: u16,
     shared: Shared,
@@ -36,7 +36,7 @@ pub struct ShardCut {
 }
 
 impl ShardCut {
-    /// Takes the cut: quick, under the lock.
+    /// Captures the state. This runs under the shard's lock, so it must be quick.
     pub fn take(
         shard: u16,
         shared: &Shared,
@@ -114,14 +114,14 @@ impl Cut for ShardCut {
                     chunk.gone.push(hash);
                 }
                 None => {
-                    // the last chunk carries what the shard counts
+                    // The last chunk carries the shard's counters.
                     chunk.meta = Some(self.meta.take()?);
                     break;
                 }
             }
         }
         let mut out = vec![FORMAT];
-        // encoding into a Vec cannot fail: it grows
+        // Encoding into a `Vec` cannot fail.
         chunk.encode(&mut out).unwrap_or_default();
         Some(out)
     }
@@ -129,7 +129,7 @@ impl Cut for ShardCut {
     fn done(self: Box<Self>, ok: bool) {
         if ok {
             let mut state = self.shared.lock();
-            // with its room: that of the busiest minute would be kept forever
+            // Replace the set, because clearing it would keep its peak capacity forever.
             state.dirty_taken = Default::default();
             state.history_up_to = state.history_up_to.max(self.index);
             state.waiting.written();
@@ -160,7 +160,7 @@ fn write_meta(state: &ShardState, index: u64) -> stored::ShardMeta {
     meta
 }
 
-/// Takes over what a shard counts.
+/// Restores a shard's counters and metadata.
 pub fn read_meta(state: &mut ShardState, meta: stored::ShardMeta) -> Result<(), Unreadable> {
     state.traces = Traces::from_meta(&meta);
     state.last_at = Time(meta.last_at);
@@ -177,7 +177,7 @@ pub fn read_meta(state: &mut ShardState, meta: stored::ShardMeta) -> Result<(), 
     Ok(())
 }
 
-/// Takes over a chunk.
+/// Restores one chunk of a checkpoint.
 pub fn read_chunk(state: &mut ShardState, chunk: &[u8]) -> Result<(), Unreadable> {
     let unreadable = |why: String| Unreadable {
         what: "a chunk of a checkpoint",

@@ -29,11 +29,10 @@ pub const RECENT_IDS: usize = 8;
 pub struct DecisionId {
     /// The term of the leader that decided.
     pub term: u64,
-    /// Its node.
     pub node: u64,
-    /// When that owner's session began, microseconds: never twice the same on one node.
+    /// When the leadership began, in microseconds. Unique on each node.
     pub epoch: u64,
-    /// Its counter.
+    /// A sequence number within the leadership.
     pub counter: u64,
 }
 
@@ -80,28 +79,26 @@ impl From<DecisionId> for stored::DecisionId {
 pub struct Recent {
     /// See [`crate::history::id_hash`].
     pub hash: u128,
-    /// Where its record is.
+    /// The log index of the signal's decision.
     pub index: u64,
 }
 
 /// One customer of one workspace.
 #[derive(Clone, Debug, PartialEq)]
 pub struct CustomerState {
-    /// The workspace.
     pub workspace: String,
-    /// The record.
     pub customer: Arc<Customer>,
-    /// Executions that move or owe something.
+    /// The executions that are active or have pending effects.
     pub executions: Vec<Arc<Execution>>,
-    /// The last decision applied: what the next one must name.
+    /// The last applied decision, which the next one must name as its predecessor.
     pub last: Option<DecisionId>,
-    /// Its `at`.
+    /// The time of the last decision.
     pub last_at: Time,
     /// The time of the last activity if that decision only evicted the record or expired its history, and otherwise 0.
     pub active_at: Time,
     /// The newest ids, oldest first.
     pub recent: VecDeque<Recent>,
-    /// Older ids exist.
+    /// Whether older IDs have been dropped from `recent`.
     pub recent_overflowed: bool,
     /// Log index of the first record.
     pub first_index: u64,
@@ -109,7 +106,7 @@ pub struct CustomerState {
     pub expired: Option<Box<stored::ExpiredHistory>>,
     /// Executions whose events could not be applied.
     pub quarantined: Vec<Quarantine>,
-    /// Their signals; types have the numbers of [`crate::shard::traces::Traces`].
+    /// The customer's signals, with their types numbered by [`crate::shard::traces::Traces`].
     pub trace: Trace,
     /// The record's state in the merge protocol.
     pub linking: Record,
@@ -121,18 +118,15 @@ pub struct CustomerState {
     pub sends: Option<stored::SendLog>,
 }
 
-/// An execution whose events could not be applied: nothing is decided for it any more.
+/// An execution whose events could not be applied. It gets no further decisions.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Quarantine {
-    /// The journey.
     pub journey: String,
     /// The instance key.
     pub instance: Option<String>,
-    /// The run.
     pub run: u32,
-    /// What went wrong.
     pub why: String,
-    /// At which log index.
+    /// The log index of the failure.
     pub index: u64,
 }
 
@@ -159,7 +153,7 @@ impl CustomerState {
         }
     }
 
-    /// The same without the trace, for code that only decides.
+    /// A copy without the trace, which deciding does not need.
     pub fn without_trace(&self) -> Self {
         CustomerState {
             workspace: self.workspace.clone(),
@@ -219,7 +213,6 @@ impl CustomerState {
         self.first_index.max(expired)
     }
 
-    /// Remembers an id.
     pub fn remember(&mut self, recent: Recent) {
         if self.recent.len() >= RECENT_IDS {
             self.recent.pop_front();
@@ -240,7 +233,7 @@ impl CustomerState {
             .find(|e| e.run == run && e.journey == journey && e.instance.as_deref() == instance)
     }
 
-    /// Whether nothing of theirs is in memory that could move: once the dedup window is over they may leave.
+    /// Whether nothing is active or pending, so that the customer can be evicted after the deduplication window.
     pub fn is_idle(&self) -> bool {
         self.executions.is_empty()
             && self.quarantined.is_empty()
@@ -249,7 +242,7 @@ impl CustomerState {
             && !self.is_tombstone()
     }
 
-    /// When the next timer or retry is due; `Time(i64::MIN)`: something is owed at once; `None`: nothing.
+    /// When the next timer or action is due, if there is one. `Time(i64::MIN)` means immediately.
     pub fn next_due(&self) -> Option<Time> {
         if self.linking.owes() || !self.customer.waiting.is_empty() {
             return Some(Time(i64::MIN));
@@ -351,7 +344,7 @@ impl CustomerState {
     }
 }
 
-/// When something of an execution is due; `Time(i64::MIN)`: at once.
+/// When an execution's next effect is due. `Time(i64::MIN)` means immediately.
 pub fn due(e: &Execution) -> Option<Time> {
     let owed = e.owed.iter().map(|o| o.next.unwrap_or(Time(i64::MIN)));
     let release = owes_release(e).then_some(Time(i64::MIN));

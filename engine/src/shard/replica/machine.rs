@@ -28,26 +28,22 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::Instant;
 
-/// What a watcher sees: a decision as it was applied.
+/// An applied decision, as watchers receive it.
 #[derive(Clone, Debug)]
 pub struct WatchedDecision {
-    /// The shard.
     pub shard: u16,
     /// Log index.
     pub index: u64,
-    /// The decision.
     pub decision: Arc<Decision>,
 }
 
-/// One shard's machine.
 pub struct ShardMachine {
     /// The shard's number.
     pub shard: u16,
-    /// Its state.
     pub state: Shared,
     /// The node's history.
     pub history: Arc<Store>,
-    /// What this process proposed and waits for.
+    /// The decisions that this process has made but not yet applied.
     pub pending: Arc<Pending>,
     /// Receives the decisions of each entry, while this node owns the shard.
     pub actions: Mutex<Option<mpsc::UnboundedSender<Vec<AppliedDecision>>>>,
@@ -57,27 +53,26 @@ pub struct ShardMachine {
     pub catalog: watch::Sender<u64>,
     /// How long receipts are kept.
     pub keep: Keep,
-    /// What it uses of its machine.
     pub env: ShardEnv,
-    /// More history waits than may: nothing is admitted.
+    /// Whether so much history is waiting for a checkpoint that inputs are rejected.
     pub history_full: AtomicBool,
-    /// The newest hashes that were asked for, with the log index at which each was made.
+    /// The most recently requested state hashes, with their log indexes.
     pub hashes: watch::Sender<VecDeque<(u64, u128)>>,
-    /// Entries of decisions that were not proposed by the node that led, or that came after a later leader's: always 0.
+    /// Counts the entries that their leader did not propose, or that followed a later leader's. This must stay 0.
     pub owner_conflicts: AtomicU64,
     /// The latest changes of consent, for the log beside the backups.
     pub consent_journal: Mutex<ShardJournal>,
     /// The leader of the last entry of decisions: (term, node).
     led: Mutex<(u64, u64)>,
-    /// A state that is being restored: until all of it is there, the one before is read.
+    /// The state that is being restored. Reads use the previous state until it is complete.
     restoring: Mutex<Option<ShardState>>,
-    /// It has had a state in this process: the next one comes from another node.
+    /// Whether this process has already loaded a state, so that any further one is a snapshot from another node.
     lives: AtomicBool,
 }
 
 /// How many decisions a slow watcher may lag behind.
 const WATCH_BACKLOG: usize = 4_096;
-/// Hashes that are kept to be asked for.
+/// The number of recent state hashes to keep.
 const HASHES: usize = 8;
 
 impl ShardMachine {
@@ -103,8 +98,8 @@ impl ShardMachine {
         }
     }
 
-    /// What history has of entries that the log does not have: it was cut, and its numbers go to other entries. To be
-    /// asked once all of the log is applied, up to `applied`, as it is when this node owns the shard.
+    /// Detects history for entries that the log has lost, and whose indexes will be reused. Call this only once the whole
+    /// log has been applied, as it has on the owner.
     ///
     /// # Errors
     /// History cannot be read.
@@ -114,7 +109,7 @@ impl ShardMachine {
         };
         let here = self.state.lock().last_entry;
         let there = mark.meta.map_or(0, |meta| meta.last_entry);
-        // entries of other kinds may have taken the numbers of those that are lost
+        // Other kinds of entry may have reused the lost indexes.
         let (up_to, ends) = if mark.up_to > applied {
             (mark.up_to, applied)
         } else {
@@ -138,10 +133,10 @@ impl ShardMachine {
         deleted.map_err(|e| e.to_string())
     }
 
-    /// Takes over a whole state.
+    /// Replaces the whole state.
     fn take_over(&self, mut state: ShardState) {
         state.buckets.compact();
-        // only an owner has actions, and it is never given a state: should it happen, its leadership ends
+        // An owner should never receive a snapshot. If it does, this ends its leadership.
         *self.actions.lock() = None;
         self.history_full.store(false, Ordering::Relaxed);
         let catalog = state.catalog;
@@ -151,7 +146,7 @@ impl ShardMachine {
         self.lives.store(true, Ordering::Release);
     }
 
-    /// Looks whether an entry is of the one owner that its leadership allows.
+    /// Checks that an entry was proposed by the only owner that its term allows.
     fn audit(&self, at: Position, proposer: u64) {
         let leader = (at.term, at.node);
         let mut led = self.led.lock();
@@ -187,8 +182,8 @@ impl ShardMachine {
                             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string())),
                     ),
                 };
-                // one that came into the log under another leadership than the one that decided it (this node lost it
-                // and got it back in between) counts as lost: its caller has been answered so, or will be
+                // If this node lost and regained leadership before appending a decision, the decision counts as lost. Its
+                // caller has been told so, or will be.
                 let of_leader = (decision.id.term, decision.id.node) == (at.term, at.node);
                 let verdict = if of_leader {
                     apply(&mut state, index, sub as u32, &decision, bytes)
@@ -220,7 +215,7 @@ impl ShardMachine {
                 }
             }
             (state.applied, state.last_entry) = (index, index);
-            // a flood of new customers must not stay awake until the next tick
+            // Pack now, so that a flood of new customers does not stay unpacked until the next tick.
             let idle = crate::shard::state::idle_before(Instant::now());
             state.pack_idle(idle, 2 * verdicts.len());
             let full = state.waiting.bytes() > crate::limits::HISTORY_WAITING_MAX;
@@ -280,7 +275,7 @@ impl Replica for ShardMachine {
     }
 }
 
-/// An entry that this version cannot apply: the replica stops rather than skip it.
+/// Stops the replica at an entry that this release cannot apply, because it must not be skipped.
 fn stop(shard: u16, index: u64, why: &str) -> ! {
     panic!("shard {shard} cannot apply log entry {index}: {why}")
 }
@@ -332,7 +327,7 @@ impl Machine for ShardMachine {
         self.pending.shrink();
         self.history.drop_receipt_filter(self.shard);
         let (history, executor) = (self.history.clone(), self.env.executor.clone());
-        // a failure stops the node, as that of any write does
+        // Like any failed write, a failure here stops the node.
         tokio::spawn(async move { executor.blocking(move || history.rest()).await });
     }
 
@@ -358,10 +353,10 @@ impl Machine for ShardMachine {
                 self.shard, at.index
             );
             if self.lives.load(Ordering::Acquire) {
-                // a snapshot whose history did not come first: the state before it stays
+                // The snapshot arrived without its history, so keep the previous state.
                 return Err(format!("history does not go as far as the snapshot: {why}"));
             }
-            // history is synced before its checkpoint: it lost what it had. Writing on would hide the gap.
+            // History is synced before its checkpoint, so it must have lost data. Further writes would hide the gap.
             self.history.mark_corrupt(why);
         }
         self.finish_deletions()?;
@@ -382,7 +377,7 @@ impl Machine for ShardMachine {
         let meta = mark.meta.unwrap_or_default();
         let mut fresh = ShardState {
             history_up_to: mark.up_to,
-            // records come customer by customer: types keep the numbers that they got in the order of the log
+            // Records are replayed by customer, so load the type numbers that were assigned in log order.
             traces: Traces::from_meta(&meta),
             ..Default::default()
         };
@@ -400,7 +395,7 @@ impl Machine for ShardMachine {
                         .as_ref()
                         .filter(|_| decision.is_expiry() || decision.expires_by_age())
                     {
-                        // the records that led to it may be gone
+                        // The earlier records may have been deleted.
                         fresh.put(
                             decision.hash,
                             Slot::Evicted(chain_of_packed(remainder)?, None),
@@ -438,7 +433,7 @@ impl Machine for ShardMachine {
     }
 
     fn history_upto(&self) -> Option<Position> {
-        // a mark that does not say so is as good as none: everything is asked for again
+        // Without a valid mark, the whole history is requested again.
         let mark = self.history.mark(self.shard).ok().flatten()?;
         position_of(self.shard, &mark).ok()
     }

@@ -8,12 +8,12 @@ use crate::shard::customer::{Bucket, CustomerState, pack, unpack};
 use bytes::Bytes;
 use sojourn_journey::feature::Feature;
 
-/// The customer of a bucket that has left memory, if their history is due.
+/// An evicted bucket's customer, if their history has passed the retention period.
 pub(crate) fn due<'a>(context: &ShardContext, bucket: &'a Bucket) -> Option<&'a CustomerState> {
     let ([customer], Some(retention)) = (bucket.as_slice(), context.retention) else {
         return None;
     };
-    // the last decision is their leaving, a dedup window after all else or later
+    // The last decision is the eviction, which came at least one deduplication window after any activity.
     let idle = context.env.clock.now().since(customer.last_at).0 + context.dedup_window.0;
     let has_history = !customer.recent.is_empty();
     (has_history
@@ -23,7 +23,7 @@ pub(crate) fn due<'a>(context: &ShardContext, bucket: &'a Bucket) -> Option<&'a 
         .then_some(customer)
 }
 
-/// What stays of the packed customer, if their history is due.
+/// The packed record that remains, if the customer's history has passed the retention period.
 pub fn remainder(context: &ShardContext, packed: &[u8]) -> Option<Bytes> {
     let mut customer = due(context, &unpack(packed).ok()?)?.without_trace();
     customer.recent.clear();

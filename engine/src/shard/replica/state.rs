@@ -30,28 +30,25 @@ pub fn idle_before(now: Instant) -> Instant {
     now.checked_sub(crate::limits::IDLE).unwrap_or(now)
 }
 
-/// The state of one shard.
 #[derive(Default)]
 pub struct ShardState {
     /// Buckets by customer hash.
     pub buckets: Buckets,
-    /// How many of them are away.
+    /// The number of evicted buckets.
     pub evicted: u64,
     /// Hashes changed since the last completed checkpoint began.
     pub dirty: HashSet<u64>,
-    /// Hashes changed since before the checkpoint that is being written.
+    /// The changed hashes that the running checkpoint is writing.
     pub dirty_taken: HashSet<u64>,
     /// The last `at` of the shard. Only a repair moves it back.
     pub last_at: Time,
     /// Decisions use the catalog at this position.
     pub catalog: u64,
-    /// Tally.
     pub counters: Tally,
     /// Entries, exits and emails by hour.
     pub hourly: Hourly,
     /// Stalled executions and unfinished actions, once alerts have asked for them.
     pub census: Census,
-    /// What the traces of its customers share.
     pub traces: Traces,
     /// Recent changes, for reports. Local to this replica.
     pub journals: Journals,
@@ -59,7 +56,6 @@ pub struct ShardState {
     pub indexes: Option<Arc<dyn Observer>>,
     /// Decisions ignored because they were decided on another state.
     pub ignored: u64,
-    /// Customers.
     pub customers: u64,
     /// How many steps of merges and unlinks have been applied. Backups compare this number.
     pub merge_steps: u64,
@@ -73,11 +69,11 @@ pub struct ShardState {
     pub audit: Option<sojourn_proto::stored::AuditChain>,
     /// Log index of the last entry applied.
     pub applied: u64,
-    /// Log index of the last entry applied that was for the shard itself: decisions, or a catalog's position.
+    /// The log index of the last applied entry that held decisions or a catalog position.
     pub last_entry: u64,
-    /// History up to this index is in the store: a replay makes none up to here.
+    /// The store has history up to this index, so replaying those entries adds none.
     pub history_up_to: u64,
-    /// Log index of the checkpoint that the state came from; 0: from none. History must go so far.
+    /// The log index of the checkpoint that the state was loaded from, or 0. History must reach at least this far.
     pub restored: u64,
     /// Log index of the last entry that erased something which the checkpoint's base still holds, or 0.
     pub stale_base: u64,
@@ -156,7 +152,7 @@ impl ShardState {
         Ok(Look::Here(bucket))
     }
 
-    /// When something of a hash's customers is due next.
+    /// A bucket's next due time.
     pub fn next_due(&self, hash: u64) -> Option<Time> {
         self.buckets.get(&hash).and_then(Slot::next_due)
     }
@@ -170,9 +166,6 @@ impl ShardState {
     }
 
     /// The customers of a hash, if they are in memory.
-    ///
-    /// # Errors
-    /// They cannot be read.
     pub fn here(&self, hash: u64) -> Result<Option<Arc<Bucket>>, Unreadable> {
         self.buckets.get(&hash).map_or(Ok(None), Slot::open)
     }
@@ -191,10 +184,10 @@ impl ShardState {
         Ok(bucket.and_then(|b| customer_of(&b, workspace, key).cloned()))
     }
 
-    /// The bucket of a hash, awake, to be changed. A checkpoint that holds the old one keeps it.
+    /// Unpacks a bucket for a change. A running checkpoint keeps its own copy.
     ///
     /// # Errors
-    /// It cannot be read, or is away: [`Self::come_back`] goes first.
+    /// The bucket is unreadable, or is evicted and needs [`Self::come_back`] first.
     pub fn bucket_mut(&mut self, hash: u64) -> Result<&mut Bucket, Unreadable> {
         let bucket = match self.buckets.get(&hash) {
             Some(Slot::Awake(_)) => None,
@@ -221,7 +214,7 @@ impl ShardState {
         }
     }
 
-    /// A bucket leaves memory with the entry at `index`; nothing happens unless it is here.
+    /// Evicts a bucket at the log index `index`. Does nothing unless it is in memory.
     pub fn leave(&mut self, hash: u64, index: u64) {
         let Some(Slot::Awake(bucket)) = self.buckets.get(&hash) else {
             return;
@@ -233,8 +226,7 @@ impl ShardState {
         self.put(hash, evicted);
     }
 
-    /// The bucket of a hash comes back as it left, with the entry at `index`. Says whether it does: not if another
-    /// decision was the last when it left, or if it is not away.
+    /// Reloads an evicted bucket at the log index `index`. Returns false if it is not evicted, or its chain hash differs.
     pub fn come_back(&mut self, hash: u64, bucket: Bucket, index: u64) -> bool {
         match self.buckets.get(&hash) {
             Some(Slot::Evicted(chain, _)) if *chain == chain_of(&bucket) => {}
@@ -248,7 +240,7 @@ impl ShardState {
         true
     }
 
-    /// Puts a slot in its place.
+    /// Inserts or replaces a slot.
     pub fn put(&mut self, hash: u64, slot: Slot) {
         self.evicted += u64::from(matches!(slot, Slot::Evicted(..)));
         let old = self.buckets.insert(hash, slot);
@@ -270,7 +262,7 @@ impl ShardState {
         packed
     }
 
-    /// Gives back what a load has left behind.
+    /// Frees the memory left over from a burst of load.
     pub fn rest(&mut self) {
         self.pack_idle(Instant::now(), usize::MAX);
         self.awake.shrink();
@@ -279,7 +271,7 @@ impl ShardState {
         self.journals.expire(Instant::now());
     }
 
-    /// xxh3-128 over the canonical states in key order, and what the shard counts.
+    /// xxh3-128 over the canonical states in key order, and the shard's counters.
     pub fn hash(&self) -> u128 {
         let mut hasher = xxhash_rust::xxh3::Xxh3::new();
         for (hash, slot) in self.buckets.iter() {
@@ -299,32 +291,31 @@ impl ShardState {
     }
 }
 
-/// What a shard knows of a hash.
+/// The result of looking up a customer hash.
 pub enum Look {
-    /// No customer of this hash.
+    /// No customer has this hash.
     Nobody,
     /// The customers are in memory.
     Here(Arc<Bucket>),
-    /// They are in history.
+    /// The customers must be read from history.
     Evicted {
-        /// Their last decisions, hashed: what is read must have the same.
+        /// The chain hash that the stored copy must match.
         chain: u64,
-        /// The packed customers, while history waits for its checkpoint.
+        /// The packed customers, until a checkpoint has stored them.
         waiting: Option<Arc<[u8]>>,
     },
 }
 
-/// What became of a decision.
+/// The result of applying a decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Applied, at this log index and place.
     Applied {
         /// Log index.
         index: u64,
-        /// Place in the entry.
+        /// The decision's position within the log entry.
         sub: u32,
     },
-    /// Known not applied: it was decided on another state.
+    /// The decision was made on a different state, and had no effect.
     Ignored,
 }
 

@@ -12,20 +12,19 @@ use sojourn_proto::stored::ShardMeta;
 use sojourn_proto::stored::cause::Cause;
 use std::collections::BTreeMap;
 
-/// What the traces of a shard have in common.
+/// The type numbers and counters that a shard's traces share.
 #[derive(Clone, Debug, Default)]
 pub struct Traces {
-    /// The types by their numbers; the first is 1.
+    /// The signal types, numbered from 1.
     names: Vec<String>,
     numbers: HashMap<String, u32>,
-    /// The log index of the first signal in a trace; 0: there is none.
+    /// The log index of the first traced signal, or 0.
     since: u64,
-    /// Events that traces had no room for, by workspace: none learns of another.
+    /// The number of events dropped from full traces. It is kept per workspace, so that none learns about another.
     dropped: BTreeMap<String, u64>,
 }
 
 impl Traces {
-    /// As a checkpoint has them.
     pub fn from_meta(meta: &ShardMeta) -> Traces {
         let numbers = (1..).zip(&meta.types);
         Traces {
@@ -36,19 +35,18 @@ impl Traces {
         }
     }
 
-    /// Into a checkpoint.
     pub fn to_meta(&self, meta: &mut ShardMeta) {
         meta.types.clone_from(&self.names);
         meta.trace_since = self.since;
         meta.trace_dropped.clone_from(&self.dropped);
     }
 
-    /// The types by their numbers; the first is 1. Number 0 is of those that came when there were too many.
+    /// The signal types, numbered from 1. Types beyond the limit share the number 0.
     pub fn types(&self) -> &[String] {
         &self.names
     }
 
-    /// The log index of the first signal in a trace; 0: there is none.
+    /// The log index of the first traced signal, or 0.
     pub fn since(&self) -> u64 {
         self.since
     }
@@ -91,7 +89,7 @@ impl Traces {
         number
     }
 
-    /// What a hash of the shard's state covers; nothing where there are no traces, as in versions without them.
+    /// Feeds the state to a hash. Without traces it adds nothing, so the hash matches that of earlier releases.
     pub fn hashed(&self, mut update: impl FnMut(&[u8])) {
         if self.since > 0 {
             for name in &self.names {

@@ -11,7 +11,7 @@ use sojourn_cluster::{GroupId, Position, ShardId};
 use sojourn_journey::identifier::{customer_hash, slot_hash};
 use sojourn_proto::stored;
 
-/// Looks at what is given for one shard.
+/// Validates the incoming history of one shard.
 pub(in crate::shard) struct Checked {
     pub(in crate::shard) shard: u16,
 }
@@ -74,10 +74,10 @@ fn ended_key(bytes: &bytes::Bytes) -> Result<RunKey, String> {
     Ok((customer_hash(&ended.workspace, &customer), slot, run))
 }
 
-/// The place in the log of a mark, with the leader by whom it came.
+/// A mark's log position, including its leader.
 ///
 /// # Errors
-/// A text: it does not say so, or it is of another shard.
+/// The mark has no position, or belongs to another shard.
 pub(in crate::shard) fn position_of(
     shard: u16,
     mark: &stored::HistoryMark,

@@ -1,4 +1,4 @@
-//! A mistake in the text of a template or layout, with its place.
+//! An error in a template or layout, with its position.
 
 use sojourn_proto::v1;
 pub(super) use sojourn_proto::v1::template_error::Part;

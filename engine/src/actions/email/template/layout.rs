@@ -9,7 +9,7 @@ use super::sender::Addresses;
 use sojourn_journey::template::html::{self, Token};
 use sojourn_journey::template::{Marked, Syntax, Template, escape_html, has_tags};
 
-/// How authors write the place of the message.
+/// The placeholder that authors write for the message.
 const SLOT: &str = "{{ content }}";
 /// Stands for the message in a rendered layout. Unicode reserves this character for internal use.
 const CONTENT: &str = "\u{FDD2}";

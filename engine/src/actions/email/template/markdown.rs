@@ -1,4 +1,4 @@
-//! From a template's Markdown to its HTML. The parser sees only markers; the values go in afterwards.
+//! Converts a template's Markdown to HTML. The parser sees only markers; the values go in afterwards.
 
 use super::colour::Colour;
 use super::markdown_cost::parse;

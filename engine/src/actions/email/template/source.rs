@@ -34,7 +34,7 @@ impl Source {
         Source::parse(text, syntax).map_err(|error| error.to_string())
     }
 
-    /// Like [`Source::read`], but the error has its place.
+    /// Like [`Source::read`], but the error includes its position.
     pub(crate) fn parse(text: &str, syntax: Syntax) -> Result<Source, SyntaxError> {
         if text.matches("{{").count() > MAX_OUTPUTS {
             return Err(format!(

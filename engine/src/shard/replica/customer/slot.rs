@@ -12,32 +12,31 @@ use std::sync::Arc;
 /// A bucket in memory.
 #[derive(Clone)]
 pub enum Slot {
-    /// As values, because it was touched lately.
+    /// Decoded, because it was used recently.
     Awake(Arc<Bucket>),
-    /// As bytes.
+    /// Encoded, to save memory.
     Packed(Arc<[u8]>),
-    /// In history, because nothing of it has been active for long. The hash of the customers' last decisions stays
-    /// ([`chain_of`]), so that a decision is applied to the very state it was decided on and no other. So does the
-    /// time at which their audiences are due.
+    /// Moved to history after a long idle period. The slot keeps the chain hash ([`chain_of`]), so that a decision applies
+    /// only to the state that it was made on, and the time at which the customers' audiences are due.
     Evicted(u64, Option<NonZeroI64>),
 }
 
 // Every customer has a slot for ever, so an evicted one must fit in the space that a packed one needs.
 const _: () = assert!(size_of::<Slot>() <= 24);
 
-/// `format u8 | flags u8 | i64 LE` precede the messages, so that an owner looks at ten bytes each. What the
-/// number is, the flags say.
+/// The header, `format u8 | flags u8 | i64 LE`, lets an owner scan buckets without decoding them. The flags say what the
+/// number means.
 const HEAD: usize = 10;
 const FORMAT: u8 = 1;
 /// Most customers fit in this many bytes, apart from their trace.
 const USUAL_BYTES: usize = 1_024;
-/// When something is due next.
+/// The header's number is the next due time.
 const HAS_DUE: u8 = 1;
-/// Nothing can become due: the `at` of the last decision.
+/// Nothing can become due, and the header's number is the time of the last decision.
 const IDLE: u8 = 2;
 /// Another `i64 LE` follows the head: when the audiences of its customers are due. From level 9.
 const AUDIENCES_DUE: u8 = 4;
-/// The format of a bucket that is away: no messages follow, and the number is the hash of its last decisions.
+/// The format of an evicted bucket. It has no messages, and the header's number is its chain hash.
 const EVICTED: u8 = 2;
 
 fn head(format: u8, flags: u8, number: i64, audiences_due: Option<Time>) -> Vec<u8> {
@@ -71,16 +70,13 @@ pub(crate) fn messages(packed: &[u8]) -> &[u8] {
     packed.get(start..).unwrap_or_default()
 }
 
-/// What a packed bucket begins with: flags and number.
+/// The flags and number in a packed bucket's header.
 fn head_of(packed: &[u8]) -> Option<(u8, i64)> {
     let number = packed.get(2..HEAD)?.try_into().ok()?;
     Some((packed[1], i64::from_le_bytes(number)))
 }
 
-/// [`chain_of`] of a slot, whether its customers are in memory or away.
-///
-/// # Errors
-/// They are damaged.
+/// A slot's [`chain_of`], even if it is evicted.
 pub fn chain_of_slot(slot: &Slot) -> Result<u64, Unreadable> {
     match slot {
         Slot::Awake(bucket) => Ok(chain_of(bucket)),
@@ -89,15 +85,13 @@ pub fn chain_of_slot(slot: &Slot) -> Result<u64, Unreadable> {
     }
 }
 
-/// Hash of the last decisions of all customers of a bucket: what the next decision of an absent bucket is checked by.
+/// The chain hash, which covers the last decision of each customer in a bucket. Apply checks an evicted bucket's next
+/// decision against it.
 pub fn chain_of(bucket: &Bucket) -> u64 {
     chain(bucket.iter().filter_map(|c| c.last))
 }
 
-/// The same of a packed bucket, of which no more is read.
-///
-/// # Errors
-/// It is damaged.
+/// A packed bucket's [`chain_of`], without decoding the rest of it.
 pub fn chain_of_packed(packed: &[u8]) -> Result<u64, Unreadable> {
     let mut rest = messages(packed);
     let mut ids = Vec::with_capacity(1);
@@ -122,7 +116,7 @@ pub(crate) fn chain(ids: impl Iterator<Item = DecisionId>) -> u64 {
     xxhash_rust::xxh3::xxh3_64(&bytes)
 }
 
-/// The `at` of the last decision of a bucket whose only customer is idle. Two customers of one hash stay.
+/// The time of the last decision, if the bucket's only customer is idle. Customers that share a hash are never evicted.
 pub fn idle_since(bucket: &Bucket) -> Option<Time> {
     match bucket.as_slice() {
         [only] if only.is_idle() => Some(only.last_at),
@@ -130,7 +124,6 @@ pub fn idle_since(bucket: &Bucket) -> Option<Time> {
     }
 }
 
-/// Packs a bucket.
 pub fn pack(bucket: &Bucket) -> Vec<u8> {
     let due = bucket.iter().filter_map(CustomerState::next_due).min();
     let (flags, number) = match (due, idle_since(bucket)) {
@@ -141,7 +134,7 @@ pub fn pack(bucket: &Bucket) -> Vec<u8> {
     let mut out = head(FORMAT, flags, number, audiences_due(bucket));
     for customer in bucket {
         out.reserve(USUAL_BYTES + customer.trace.bytes().len());
-        // encoding into a Vec cannot fail: it grows
+        // Encoding into a `Vec` cannot fail.
         customer
             .to_stored()
             .encode_length_delimited(&mut out)
@@ -150,7 +143,6 @@ pub fn pack(bucket: &Bucket) -> Vec<u8> {
     out
 }
 
-/// Unpacks a bucket.
 pub fn unpack(packed: &[u8]) -> Result<Bucket, Unreadable> {
     unpack_without(packed, &[])
 }
@@ -201,10 +193,7 @@ impl Slot {
         }
     }
 
-    /// From canonical bytes.
-    ///
-    /// # Errors
-    /// They are of a format that this version does not know.
+    /// Reads the canonical bytes. Fails if this release does not know their format.
     pub fn from_bytes(bytes: &[u8]) -> Result<Slot, Unreadable> {
         match (bytes.first(), head_of(bytes)) {
             (Some(&FORMAT), Some(_)) => Ok(Slot::Packed(bytes.into())),
@@ -222,7 +211,7 @@ impl Slot {
         }
     }
 
-    /// When something of the bucket is due, without unpacking it.
+    /// The bucket's next due time, without unpacking it.
     pub fn next_due(&self) -> Option<Time> {
         match self {
             Slot::Awake(bucket) => bucket.iter().filter_map(CustomerState::next_due).min(),
@@ -234,7 +223,7 @@ impl Slot {
         }
     }
 
-    /// Since when its customer is idle, without unpacking it.
+    /// When the customer became idle, without unpacking the bucket.
     pub fn idle_since(&self) -> Option<Time> {
         match self {
             Slot::Packed(bytes) => {
@@ -246,7 +235,7 @@ impl Slot {
         }
     }
 
-    /// The bucket as values; `None`: it is away.
+    /// The decoded bucket; `None` if it is evicted.
     pub fn open(&self) -> Result<Option<Arc<Bucket>>, Unreadable> {
         match self {
             Slot::Awake(bucket) => Ok(Some(bucket.clone())),
