@@ -115,9 +115,7 @@ pub enum Input {
         result: AttemptResult,
     },
     /// Processes the next queued input after a hold has ended.
-    Release {
-        execution: ExecutionKey,
-    },
+    Release { execution: ExecutionKey },
     /// Evicts a customer who has long been idle, or expires the history of one who is already evicted.
     Evict,
     /// Brings a record that a wrong clock left in the future back to the present.

@@ -28,9 +28,7 @@ pub enum EndpointHealth {
         rest: Duration,
     },
     /// The endpoint permanently refuses all requests.
-    Gone {
-        error: String,
-    },
+    Gone { error: String },
     /// No request was sent.
     Unsent,
 }

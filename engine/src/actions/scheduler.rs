@@ -81,10 +81,7 @@ struct LeftAlone {
 /// Work that a catalog change has unblocked.
 pub enum LetGo {
     /// A held journey has resumed.
-    Journey {
-        workspace: String,
-        journey: String,
-    },
+    Journey { workspace: String, journey: String },
     /// An endpoint was saved, so its pending retries are due now.
     Endpoint {
         workspace: String,

@@ -26,10 +26,7 @@ const SCAN: usize = 128;
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Finding {
     /// An active execution that is past its stage's `stalled_after`.
-    Stalled {
-        journey: String,
-        stage: String,
-    },
+    Stalled { journey: String, stage: String },
     /// An action that has been given up, or has failed repeatedly.
     Failing(Target),
     /// Any other action that the server has yet to deliver.

@@ -40,16 +40,12 @@ pub enum ReadError {
     #[error(
         "the record of this id, at log index {index}, is missing from the history; check it with `sojourn repair`"
     )]
-    Missing {
-        index: u64,
-    },
+    Missing { index: u64 },
     /// History does not have an evicted customer's latest state.
     #[error(
         "the evicted customers with hash {hash:016x} are missing from the history or have changed; check it with `sojourn repair`"
     )]
-    Lost {
-        hash: u64,
-    },
+    Lost { hash: u64 },
     /// The history from before a merge is on a shard that did not answer.
     #[error(
         "a customer's history from before a merge is on a shard that is unavailable; try again"
