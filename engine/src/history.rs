@@ -11,15 +11,15 @@ pub mod engine;
 mod erasure;
 mod expiry;
 pub mod fault;
-pub mod give;
 pub mod index;
 mod receipt_filter;
 mod receipts;
+pub mod receive;
 pub mod scan;
 mod scrub;
+pub mod send;
 pub mod store;
 pub mod stream_index;
-pub mod take;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
@@ -33,6 +33,8 @@ pub use engine::Memory;
 pub use fault::Damaged;
 pub use store::Store;
 pub use waiting::{Note, Receipts, RunKey, Waiting};
+#[doc(hidden)] // the names in earlier releases
+pub use {receive as take, send as give};
 
 /// Retention limits. The receipt index is bounded by both age and size.
 #[derive(Clone, Copy, Debug)]

@@ -31,7 +31,7 @@ use crate::shard::machine::ShardMachine;
 use crate::shard::pace::Pace;
 use crate::shard::read::Replica;
 use crate::shard::state::Shared;
-use crate::shard::{confirm, proposer, settle_ways};
+use crate::shard::{confirm, proposer, transition_counts};
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
@@ -333,7 +333,7 @@ impl Shard {
             self.context.clone(),
             self.customers.clone(),
         )));
-        let settle = settle_ways::run(&self.context, &self.group);
+        let settle = transition_counts::run(&self.context, &self.group);
         parts.push(Box::pin(settle));
         parts.push(Box::pin(crate::batch::runner::run(&self)));
         parts.push(Box::pin(self.clone().run_discards()));

@@ -11,7 +11,7 @@ mod queries;
 pub mod receipt;
 mod replica;
 
-pub(crate) use leader::settle_ways;
+pub(crate) use leader::transition_counts;
 pub use leader::{confirm, context, lag, outlet, pace, pending, proposer};
 pub use queries::{
     census, filter, indexes, journal, read, read_backfill, read_links, read_stages, read_visits,

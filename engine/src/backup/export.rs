@@ -4,7 +4,7 @@
 use super::{hash_text, push_part};
 use crate::catalog::Catalog;
 use crate::clock;
-use crate::history::give::Giving;
+use crate::history::send::Giving;
 use crate::owner::Shard;
 use bytes::Bytes;
 use prost::Message;

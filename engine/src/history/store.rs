@@ -2,14 +2,14 @@
 //!
 //! `records` holds one customer's records between two checkpoints: shard u16 | customer hash u64 | first log index u64
 //! -> `stored::PackedRecords`. `receipts-<day>` is one keyspace per day: shard u16 | id hash 16 bytes -> log index u64
-//! | place u32. `marks` maps shard u16 -> `stored::HistoryMark`, and has further keys described in [`super::take`].
+//! | place u32. `marks` maps shard u16 -> `stored::HistoryMark`, and has further keys described in [`super::receive`].
 //! `catalog` holds a copy of the catalog's last checkpoint. The other keyspaces are described in [`super::index`].
 
 use super::Record;
 use super::engine::{Db, Memory, Rows, Space};
 use super::fault::{Damaged, Faults, listed, opening};
 use super::receipt_filter::ReceiptFilters;
-use super::take::ShardWriter;
+use super::receive::ShardWriter;
 use super::waiting::Batch;
 use fjall::config::PartitioningPolicy;
 use fjall::{Database, KeyspaceCreateOptions};

@@ -1,7 +1,7 @@
 //! Tests sending, receiving and deleting history at the level of the store.
 
+use super::receive::Check;
 use super::store::Store;
-use super::take::Check;
 use super::waiting::{Note, Waiting};
 use super::{Record, day_of};
 use prost::Message;

@@ -7,4 +7,4 @@ pub mod outlet;
 pub mod pace;
 pub mod pending;
 pub mod proposer;
-pub(crate) mod settle_ways;
+pub(crate) mod transition_counts;

@@ -1,6 +1,6 @@
 //! A replica ends up with the same history and state as its source, however the transfer is interrupted.
 
-use super::shops::*;
+use super::fixtures::*;
 use sojourn_cluster::Machine;
 use sojourn_engine::shard::read::{self, ReadError, Replica};
 use sojourn_engine::shard::state::Look;

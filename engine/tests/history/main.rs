@@ -1,6 +1,6 @@
 //! Tests transfers of a shard's history between replicas.
 
+mod cluster;
+mod fixtures;
 mod joins;
 mod refusals;
-mod several;
-mod shops;

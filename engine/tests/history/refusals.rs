@@ -1,6 +1,6 @@
 //! Invalid pieces are rejected with a reason, and have no effect.
 
-use super::shops::*;
+use super::fixtures::*;
 use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::Machine;

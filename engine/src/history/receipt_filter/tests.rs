@@ -1,5 +1,5 @@
 use super::*;
-use crate::history::take::Check;
+use crate::history::receive::Check;
 use crate::history::{Memory, Record, Waiting, id_hash};
 use sojourn_cluster::HistoryPieces;
 use sojourn_proto::stored;

@@ -2,7 +2,7 @@
 //! indefinitely.
 
 use crate::history::RunKey;
-use crate::history::take::Check;
+use crate::history::receive::Check;
 use crate::shard::customer::unpack;
 use crate::shard::decision::Decision;
 use prost::Message;

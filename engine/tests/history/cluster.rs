@@ -1,6 +1,6 @@
 //! Tests joins, interrupted snapshots and rebuilds with real Raft groups, logs and sockets.
 
-use super::shops::*;
+use super::fixtures::*;
 use sojourn_cluster::sim::{Intercepted, Interceptor};
 use sojourn_cluster::transport::peers::{PeerConfig, PeerTransport};
 use sojourn_cluster::{
