@@ -89,7 +89,7 @@ impl Replica for Shard {
 }
 
 /// The arguments of [`Shard::new`].
-pub struct Parts {
+pub struct ShardParts {
     pub machine: Arc<ShardMachine>,
     /// Its Raft group.
     pub group: Group,
@@ -110,9 +110,12 @@ pub struct Parts {
     pub deadline: Duration,
 }
 
+#[doc(hidden)] // the name in earlier releases
+pub use ShardParts as Parts;
+
 impl Shard {
     /// Creates a replica, which [`Shard::run`] starts.
-    pub fn new(parts: Parts) -> Arc<Shard> {
+    pub fn new(parts: ShardParts) -> Arc<Shard> {
         let machine = parts.machine;
         let view = parts.catalog.borrow().clone();
         let context = ShardContext::new(&machine, parts.runner.clone(), view, parts.level);

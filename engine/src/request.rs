@@ -313,7 +313,7 @@ pub trait TakeBack: Send + Sync {
 
 /// Where to return a request if its shard changes owner.
 #[derive(Clone)]
-pub struct Back {
+pub struct ReturnPath {
     /// Weak, because a waiting request would otherwise keep a stopped node's files open.
     pub to: Weak<dyn TakeBack>,
     /// The request's position in the order of arrival at the API.
@@ -321,6 +321,9 @@ pub struct Back {
     /// The deadline for finding an owner.
     pub until: Instant,
 }
+
+#[doc(hidden)] // the name in earlier releases
+pub use ReturnPath as Back;
 
 /// A signal and its receipt.
 #[derive(Clone, Copy)]
@@ -345,7 +348,7 @@ pub trait ReceiptObserver: Send + Sync {
 /// The destination of a reply. If it is dropped without one, as when an actor stops, it reports an unknown outcome.
 pub struct Responder {
     to: Option<Recipient>,
-    back: Option<Back>,
+    back: Option<ReturnPath>,
     observer: Option<Arc<dyn ReceiptObserver>>,
     /// The audited operation that waits for the answer.
     pub(crate) operation: Option<Arc<crate::audit::Operation>>,
@@ -409,7 +412,7 @@ impl Responder {
     }
 
     /// Has the request rerouted instead of rejected if the shard's owner changes.
-    pub fn returning(mut self, back: Option<Back>) -> Responder {
+    pub fn returning(mut self, back: Option<ReturnPath>) -> Responder {
         self.back = back;
         self
     }
@@ -486,7 +489,7 @@ impl Request {
 
     /// Returns the request to the queue in which it can wait for an owner. Returns false if it has none.
     fn go_back(&mut self) -> bool {
-        let Some(Back { to, number, until }) = self.responder.back.take() else {
+        let Some(ReturnPath { to, number, until }) = self.responder.back.take() else {
             return false;
         };
         let Some(to) = to.upgrade() else {

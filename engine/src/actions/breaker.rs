@@ -37,7 +37,7 @@ pub enum EndpointHealth {
 /// failures of a single webhook don't count against the others.
 #[derive(Clone, Debug, Default)]
 pub struct Breaker {
-    state: State,
+    state: BreakerState,
     failures: u32,
     /// The distinct webhooks in the current run of failures, up to the threshold.
     webhooks: BTreeSet<u64>,
@@ -47,7 +47,7 @@ pub struct Breaker {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum State {
+pub enum BreakerState {
     /// Attempts are allowed.
     #[default]
     Closed,
@@ -62,8 +62,11 @@ pub enum State {
     Disabled,
 }
 
+#[doc(hidden)] // the name in earlier releases
+pub use BreakerState as State;
+
 impl Breaker {
-    pub fn state(&self) -> State {
+    pub fn state(&self) -> BreakerState {
         self.state
     }
 
@@ -91,18 +94,18 @@ impl Breaker {
     /// Whether an attempt may begin.
     pub fn may(&self, now: Instant) -> BreakerDecision {
         match self.state {
-            State::Closed => BreakerDecision::Now,
-            State::Open { until } if until > now => BreakerDecision::At(until),
-            State::Open { .. } => BreakerDecision::Now,
-            State::HalfOpen | State::Disabled => BreakerDecision::Wait,
+            BreakerState::Closed => BreakerDecision::Now,
+            BreakerState::Open { until } if until > now => BreakerDecision::At(until),
+            BreakerState::Open { .. } => BreakerDecision::Now,
+            BreakerState::HalfOpen | BreakerState::Disabled => BreakerDecision::Wait,
         }
     }
 
     /// Records the start of a permitted attempt, and returns whether it is the trial.
     pub fn begin(&mut self) -> bool {
-        let trial = matches!(self.state, State::Open { .. });
+        let trial = matches!(self.state, BreakerState::Open { .. });
         if trial {
-            self.state = State::HalfOpen;
+            self.state = BreakerState::HalfOpen;
         }
         trial
     }
@@ -118,7 +121,7 @@ impl Breaker {
         pause: Duration,
         now: Instant,
     ) {
-        if self.state == State::Disabled {
+        if self.state == BreakerState::Disabled {
             return;
         }
         match seen {
@@ -134,9 +137,11 @@ impl Breaker {
                 let asked = !rest.is_zero();
                 let until = now + if asked { rest } else { pause };
                 self.state = match self.state {
-                    _ if trial => State::Open { until },
-                    State::Closed if asked || enough(&self.webhooks) => State::Open { until },
-                    State::Open { until: before } if asked => State::Open {
+                    _ if trial => BreakerState::Open { until },
+                    BreakerState::Closed if asked || enough(&self.webhooks) => {
+                        BreakerState::Open { until }
+                    }
+                    BreakerState::Open { until: before } if asked => BreakerState::Open {
                         until: before.max(until),
                     },
                     other => other,
@@ -145,9 +150,9 @@ impl Breaker {
             EndpointHealth::Gone { error } => {
                 self.failures = self.failures.saturating_add(1);
                 self.error = error;
-                self.state = State::Disabled;
+                self.state = BreakerState::Disabled;
             }
-            EndpointHealth::Unsent if trial => self.state = State::Open { until: now },
+            EndpointHealth::Unsent if trial => self.state = BreakerState::Open { until: now },
             EndpointHealth::Unsent => {}
         }
     }
@@ -244,7 +249,7 @@ mod tests {
         assert_eq!(breaker.error(), "refused");
         // A failure of an attempt that was already running does not extend the pause.
         breaker.ended(another(false), failing(), 3, PAUSE, start + PAUSE / 2);
-        assert_eq!(breaker.state(), State::Open { until });
+        assert_eq!(breaker.state(), BreakerState::Open { until });
 
         assert_eq!(breaker.may(until), BreakerDecision::Now);
         assert!(breaker.begin(), "the first is the trial");
@@ -254,7 +259,11 @@ mod tests {
             "and it is the only one"
         );
         breaker.ended(another(false), failing(), 3, PAUSE, until);
-        assert_eq!(breaker.state(), State::HalfOpen, "only the trial decides");
+        assert_eq!(
+            breaker.state(),
+            BreakerState::HalfOpen,
+            "only the trial decides"
+        );
         breaker.ended(another(true), failing(), 3, PAUSE, until);
         assert_eq!(breaker.may(until), BreakerDecision::At(until + PAUSE));
 
@@ -326,7 +335,7 @@ mod tests {
         assert_eq!(breaker.may(start + PAUSE * 1_000), BreakerDecision::Wait);
         assert_eq!(
             (breaker.state(), breaker.error()),
-            (State::Disabled, "410 Gone")
+            (BreakerState::Disabled, "410 Gone")
         );
     }
 

@@ -3,7 +3,7 @@
 //!
 //! The queue is not stored. Its actions stay pending in their executions, so a new owner queues them again.
 
-use super::breaker::{Breaker, BreakerDecision, Bucket, EndpointHealth, State};
+use super::breaker::{Breaker, BreakerDecision, BreakerState, Bucket, EndpointHealth};
 use super::priority::{Lanes, Priority};
 use super::throttle::Throttle;
 use crate::clock::micros;
@@ -168,11 +168,11 @@ impl EndpointLimiter {
         let disabled = endpoint.disabled.as_ref();
         let (breaker, open_until) = match inner.breaker.state() {
             _ if disabled.is_some() => (v1::Breaker::Open, None),
-            State::Closed => (v1::Breaker::Closed, None),
-            State::HalfOpen => (v1::Breaker::HalfOpen, None),
+            BreakerState::Closed => (v1::Breaker::Closed, None),
+            BreakerState::HalfOpen => (v1::Breaker::HalfOpen, None),
             // The API shows this as open indefinitely.
-            State::Disabled => (v1::Breaker::Open, None),
-            State::Open { until } => {
+            BreakerState::Disabled => (v1::Breaker::Open, None),
+            BreakerState::Open { until } => {
                 let left = micros(until.saturating_duration_since(now));
                 (v1::Breaker::Open, Some(wall.0.saturating_add(left)))
             }
@@ -196,7 +196,7 @@ impl EndpointLimiter {
             last_done_at: inner.last_done.map(to_wall),
             failed: inner.failed,
             failing_since: disabled.map(|d| d.at).or(since),
-            disabled: disabled.is_some() || inner.breaker.state() == State::Disabled,
+            disabled: disabled.is_some() || inner.breaker.state() == BreakerState::Disabled,
         }
     }
 }
@@ -338,24 +338,27 @@ impl Drop for Turn {
 }
 
 /// Logs that the breaker has opened or closed. Erasure cannot reach the log, so the reply is not quoted.
-fn report(endpoint: &str, before: State, breaker: &Breaker) {
+fn report(endpoint: &str, before: BreakerState, breaker: &Breaker) {
     let error = crate::erasure::quotes::without_quote(breaker.error());
     match (before, breaker.state()) {
-        (State::Closed, State::Open { .. }) => {
+        (BreakerState::Closed, BreakerState::Open { .. }) => {
             tracing::warn!(
                 endpoint,
                 error,
                 "webhooks are queued: the endpoint is unavailable"
             );
         }
-        (State::Closed | State::Open { .. } | State::HalfOpen, State::Disabled) => {
+        (
+            BreakerState::Closed | BreakerState::Open { .. } | BreakerState::HalfOpen,
+            BreakerState::Disabled,
+        ) => {
             tracing::warn!(
                 endpoint,
                 error,
                 "webhooks are queued until `endpoint put` is run again"
             );
         }
-        (State::Open { .. } | State::HalfOpen, State::Closed) => {
+        (BreakerState::Open { .. } | BreakerState::HalfOpen, BreakerState::Closed) => {
             tracing::info!(endpoint, "the endpoint is accepting webhooks again");
         }
         _ => {}

@@ -29,7 +29,7 @@ use crate::shard::customer::customer_of;
 use crate::shard::outlet::ActionId;
 use crate::shard::state::AppliedDecision;
 use futures::future::{Fuse, FusedFuture, FutureExt};
-use linking::Errand;
+use linking::LinkJob;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::time::{Span, Time};
 use sojourn_proto::stored::ForwardedResult;
@@ -110,8 +110,8 @@ struct Scheduler {
     attempts: JoinSet<(Attempt, Option<AttemptResult>)>,
     blocked: blocked::Blocked,
     /// Requests to other records, and which of them are running.
-    errands: JoinSet<(CustomerKey, Errand)>,
-    running: HashSet<(CustomerKey, Errand)>,
+    link_jobs: JoinSet<(CustomerKey, LinkJob)>,
+    running: HashSet<(CustomerKey, LinkJob)>,
     /// The hashes of claimed records, and when to check that their merges have finished.
     claims: VecDeque<(tokio::time::Instant, u64)>,
     queues: AttemptQueues,
@@ -169,7 +169,7 @@ pub async fn run(
         postponed: HashSet::default(),
         attempts: JoinSet::new(),
         blocked,
-        errands: JoinSet::new(),
+        link_jobs: JoinSet::new(),
         running: HashSet::default(),
         claims: VecDeque::new(),
         queues: AttemptQueues::default(),
@@ -238,8 +238,8 @@ pub async fn run(
                     Err(error) => tracing::error!(%error, "an action's attempt failed with an internal error"),
                 }
             }
-            Some(done) = scheduler.errands.join_next(), if !scheduler.errands.is_empty() => match done {
-                Ok(errand) => scheduler.errand_done(errand),
+            Some(done) = scheduler.link_jobs.join_next(), if !scheduler.link_jobs.is_empty() => match done {
+                Ok(job) => scheduler.link_job_done(job),
                 // The next leadership restarts these requests.
                 Err(error) => return tracing::error!(%error, "a request of a merge failed"),
             },

@@ -4,7 +4,7 @@
 use super::{hash_text, push_part};
 use crate::catalog::Catalog;
 use crate::clock;
-use crate::history::send::Giving;
+use crate::history::send::OutgoingHistory;
 use crate::owner::Shard;
 use bytes::Bytes;
 use prost::Message;
@@ -22,7 +22,7 @@ const LEVEL: i32 = 1;
 
 /// A marked snapshot, which a backup reads page by page.
 pub struct Pages {
-    history: Option<Giving>,
+    history: Option<OutgoingHistory>,
     newest: [u64; 2],
     state: Box<dyn Iterator<Item = Result<Part, String>> + Send>,
 }

@@ -193,7 +193,7 @@ pub(crate) fn withdrawal(
 
 /// A change of a broadcast's state.
 #[derive(Clone, Copy, Debug)]
-pub enum Step {
+pub enum BroadcastStep {
     /// Start its batch, if it is due and has none.
     Start,
     /// Stop entering members, and hold the emails of those who have entered.
@@ -208,7 +208,10 @@ pub enum Step {
     Drop,
 }
 
-impl Step {
+#[doc(hidden)] // the name in earlier releases
+pub use BroadcastStep as Step;
+
+impl BroadcastStep {
     /// Returns the change to the broadcast and its batch, or `None` if there is nothing to change.
     ///
     /// # Errors
@@ -221,11 +224,11 @@ impl Step {
     ) -> Result<Option<BroadcastChange>, String> {
         let name = &old.name;
         match (self, old.state()) {
-            (Step::Cancel, BroadcastState::Cancelled) => return Ok(None),
+            (BroadcastStep::Cancel, BroadcastState::Cancelled) => return Ok(None),
             _ if old.ended_at.is_some() => {
                 return Err(format!("broadcast {name} has already ended"));
             }
-            (Step::Pause, BroadcastState::Paused) => return Ok(None),
+            (BroadcastStep::Pause, BroadcastState::Paused) => return Ok(None),
             _ => {}
         }
         let mut new = old.clone();
@@ -237,16 +240,16 @@ impl Step {
             new.needs_attention = false;
         };
         let batch = match self {
-            Step::Start if old.state() == BroadcastState::Sending && is_due(old, now) => {
+            BroadcastStep::Start if old.state() == BroadcastState::Sending && is_due(old, now) => {
                 new.batch = batches.last() + 1;
                 Some(batch_of(&new, now))
             }
-            Step::Start => None,
-            Step::Pause => {
+            BroadcastStep::Start => None,
+            BroadcastStep::Pause => {
                 enter(BroadcastState::Paused);
                 control(Control::Pause)?
             }
-            Step::Resume(at_most) => {
+            BroadcastStep::Resume(at_most) => {
                 enter(BroadcastState::Sending);
                 if old.state() == BroadcastState::Paused {
                     new.resumed_at = now.0;
@@ -263,22 +266,25 @@ impl Step {
                     ..batch
                 })
             }
-            Step::Cancel => {
+            BroadcastStep::Cancel => {
                 enter(BroadcastState::Cancelled);
                 control(Control::Cancel)?
             }
-            Step::Finish => {
+            BroadcastStep::Finish => {
                 enter(BroadcastState::Sent);
                 None
             }
-            Step::Drop => {
+            BroadcastStep::Drop => {
                 enter(BroadcastState::Dropped);
                 new.note = "emails that were more than 24 hours late were not sent".to_owned();
                 new.needs_attention = true;
                 control(Control::Cancel)?
             }
         };
-        if matches!(self, Step::Cancel | Step::Finish | Step::Drop) {
+        if matches!(
+            self,
+            BroadcastStep::Cancel | BroadcastStep::Finish | BroadcastStep::Drop
+        ) {
             new.ended_at = Some(now.0);
         }
         let has_changed = new != *old || batch.iter().any(|batch| Some(batch) != running);

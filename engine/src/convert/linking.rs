@@ -4,7 +4,7 @@ use super::event::{by_from, by_to};
 use super::value::{identifier_from, identifier_to};
 use super::{Unreadable, need};
 use crate::linking::claim::Claim;
-use crate::linking::record::{Record, State};
+use crate::linking::record::{Record, RecordState};
 use crate::linking::route::Resolved;
 use crate::linking::{Answer, Routing};
 use crate::shard::customer::{CustomerState, pack, unpack};
@@ -213,9 +213,9 @@ pub fn record_to(record: &Record) -> Option<stored::LinkRecord> {
         ..Default::default()
     };
     match &record.state {
-        State::Customer => {}
-        State::Frozen(freeze) => to.frozen = Some((**freeze).clone()),
-        State::Pointer { to: key, revision } => to.pointer = Some(merge_to(key, *revision)),
+        RecordState::Customer => {}
+        RecordState::Frozen(freeze) => to.frozen = Some((**freeze).clone()),
+        RecordState::Pointer { to: key, revision } => to.pointer = Some(merge_to(key, *revision)),
     }
     Some(to)
 }
@@ -225,11 +225,11 @@ pub fn record_from(record: Option<stored::LinkRecord>) -> Result<Record, Unreada
         return Ok(Record::default());
     };
     let state = match (record.frozen, record.pointer) {
-        (Some(freeze), _) => State::Frozen(Box::new(freeze)),
-        (None, None) => State::Customer,
+        (Some(freeze), _) => RecordState::Frozen(Box::new(freeze)),
+        (None, None) => RecordState::Customer,
         (None, pointer) => {
             let (to, revision) = merge_from(pointer)?;
-            State::Pointer { to, revision }
+            RecordState::Pointer { to, revision }
         }
     };
     let moved = |moved: stored::MovedExecution| {

@@ -5,7 +5,7 @@
 //! checkpoint or another transfer writes there, so that a customer's values never overlap. Index entries are kept,
 //! because they will become true.
 //!
-//! [`Check`] validates the records.
+//! [`HistoryCheck`] validates the records.
 
 use super::Record;
 use super::Store;
@@ -34,10 +34,13 @@ const FORGOTTEN: u8 = 2;
 const TOGETHER: usize = 4_096;
 
 /// Validates the history that another node sends.
-pub trait Check {
+pub trait HistoryCheck {
     fn customer(&self, customer: &stored::HistoryCustomer) -> Result<(), String>;
     fn mark(&self, mark: &stored::HistoryMark) -> Result<(), String>;
 }
+
+#[doc(hidden)] // the name in earlier releases
+pub use HistoryCheck as Check;
 
 /// The state behind a shard's writer lock, which every write to its history must hold.
 #[derive(Default)]
@@ -46,7 +49,7 @@ pub(super) struct ShardWriter {
     ready: bool,
     /// The last log index of the ignored history beyond the mark, or 0 if there is none.
     ahead: u64,
-    taking: Option<Taking>,
+    taking: Option<IncomingHistory>,
 }
 
 impl ShardWriter {
@@ -61,7 +64,7 @@ impl ShardWriter {
 }
 
 /// An incoming transfer.
-struct Taking {
+struct IncomingHistory {
     pieces: Unpacking,
     mark: Option<Bytes>,
 }
@@ -121,7 +124,7 @@ impl Store {
         shard: u16,
         bytes: &[u8],
         days: RangeInclusive<u32>,
-        check: &dyn Check,
+        check: &dyn HistoryCheck,
     ) -> Result<(), String> {
         self.sound().map_err(|e| e.to_string())?;
         let writer = self.writer(shard);
@@ -139,7 +142,7 @@ impl Store {
         writer: &mut ShardWriter,
         bytes: &[u8],
         days: &RangeInclusive<u32>,
-        check: &dyn Check,
+        check: &dyn HistoryCheck,
     ) -> Result<(), String> {
         let text = |e: Damaged| e.to_string();
         let piece = chunk::decode(bytes)?;
@@ -159,7 +162,7 @@ impl Store {
                     piece.after
                 ));
             }
-            Taking {
+            IncomingHistory {
                 pieces: Unpacking::new(&piece),
                 mark: None,
             }

@@ -25,7 +25,7 @@ const RECEIPTS: usize = 4_096;
 const RECORD_BYTES: usize = PIECE_BYTES / 2;
 
 /// An outgoing transfer of a shard's history.
-pub struct Giving {
+pub struct OutgoingHistory {
     store: Arc<Store>,
     shard: u16,
     after: u64,
@@ -37,6 +37,9 @@ pub struct Giving {
     /// The newest record up to `after`, and up to `up_to`.
     newest: [Option<super::Record>; 2],
 }
+
+#[doc(hidden)] // the name in earlier releases
+pub use OutgoingHistory as Giving;
 
 /// The current phase of a transfer.
 enum Next {
@@ -57,7 +60,12 @@ impl Store {
     ///
     /// # Errors
     /// The history cannot be read, or ends before `up_to`.
-    pub fn give(self: &Arc<Self>, shard: u16, after: u64, up_to: u64) -> Result<Giving, String> {
+    pub fn give(
+        self: &Arc<Self>,
+        shard: u16,
+        after: u64,
+        up_to: u64,
+    ) -> Result<OutgoingHistory, String> {
         let text = |e: Damaged| e.to_string();
         self.sound().map_err(text)?;
         // The writer lock keeps the mark and the list of days consistent.
@@ -92,7 +100,7 @@ impl Store {
                 snapshot.prefix(&self.records, shard.to_be_bytes())
             })
             .map_err(text)?;
-        Ok(Giving {
+        Ok(OutgoingHistory {
             store: self.clone(),
             shard,
             after,
@@ -106,7 +114,7 @@ impl Store {
     }
 }
 
-impl Giving {
+impl OutgoingHistory {
     /// The last log index in the transfer.
     pub fn up_to(&self) -> u64 {
         self.up_to
@@ -368,7 +376,7 @@ impl Giving {
     }
 }
 
-impl HistoryPieces for Giving {
+impl HistoryPieces for OutgoingHistory {
     fn next_piece(&mut self) -> Result<Option<Vec<u8>>, String> {
         while !self.packing.is_full() && !matches!(self.next, Next::Nothing) {
             self.step().map_err(|e| e.to_string())?;

@@ -1,6 +1,6 @@
 //! Tests sending, receiving and deleting history at the level of the store.
 
-use super::receive::Check;
+use super::receive::HistoryCheck;
 use super::store::Store;
 use super::waiting::{Note, Waiting};
 use super::{Record, day_of};
@@ -16,7 +16,7 @@ const SHARD: u16 = 3;
 /// Accepts any history.
 struct Anything;
 
-impl Check for Anything {
+impl HistoryCheck for Anything {
     fn customer(&self, _: &stored::HistoryCustomer) -> Result<(), String> {
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! Finds merges and unlinks that two shards disagree about. That happens only if the shards were copied at different
 //! moments, as in a restore from one node's data directory.
 
-use super::record::State;
+use super::record::RecordState;
 use crate::convert::linking::{merge_from, packed_from};
 use crate::shard::customer::CustomerState;
 use crate::shard::read::{self, ReadError, Replica};
@@ -40,7 +40,7 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
         let other = |key| by_key.get(&(workspace, key)).map(|other| &other.linking);
         let revision_of = |key| other(key).map_or(0, |other| other.revision);
         let mut report = |text: String| found.push(format!("{text} (workspace {workspace})"));
-        if let State::Pointer { to, revision } = &record.linking.state {
+        if let RecordState::Pointer { to, revision } = &record.linking.state {
             let merge = (key.clone(), *revision);
             if !other(to).is_some_and(|other| other.adopted.contains(&merge)) {
                 report(format!(
@@ -60,7 +60,7 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
             }
         }
         let links = record.customer.links.linked.iter();
-        for link in links.filter(|_| record.linking.state == State::Customer) {
+        for link in links.filter(|_| record.linking.state == RecordState::Customer) {
             // Finishing the merge is one step, and a detach is the next.
             if revision_of(&link.identifier) > link.revision + 1 {
                 report(format!(

@@ -19,7 +19,7 @@ pub struct Record {
     /// Rises with each step that changes the record's state or links, and not with signals.
     pub revision: u64,
     /// Whether the record is a customer.
-    pub state: State,
+    pub state: RecordState,
     /// The latest merge of each record into this one. Kept forever, so that a repeated offer gets the same answer.
     pub adopted: Vec<(Identifier, u64)>,
     /// The executions that left this record, and the record that each went to.
@@ -30,7 +30,7 @@ pub struct Record {
 
 /// The role of a record.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub enum State {
+pub enum RecordState {
     /// The record decides its own inputs.
     #[default]
     Customer,
@@ -45,6 +45,9 @@ pub enum State {
     },
 }
 
+#[doc(hidden)] // the name in earlier releases
+pub use RecordState as State;
+
 impl Record {
     /// Whether the record still has to send an offer or a detach.
     pub fn owes(&self) -> bool {
@@ -53,7 +56,7 @@ impl Record {
 
     /// Whether the record is waiting for the answer to an offer.
     pub fn is_frozen(&self) -> bool {
-        matches!(self.state, State::Frozen(_))
+        matches!(self.state, RecordState::Frozen(_))
     }
 
     /// The record that an execution moved to.
@@ -67,8 +70,8 @@ impl CustomerState {
     /// The key that this record points to, if it was merged into another.
     pub fn pointer(&self) -> Option<&Identifier> {
         match &self.linking.state {
-            State::Pointer { to, .. } => Some(to),
-            State::Customer | State::Frozen(_) => None,
+            RecordState::Pointer { to, .. } => Some(to),
+            RecordState::Customer | RecordState::Frozen(_) => None,
         }
     }
 
@@ -90,13 +93,15 @@ pub fn apply(
 ) -> Result<i64, Unreadable> {
     let mut customers = 0;
     match need(step.step.as_ref(), "a step of a merge")? {
-        Step::Freeze(freeze) => record.linking.state = State::Frozen(Box::new(freeze.clone())),
+        Step::Freeze(freeze) => {
+            record.linking.state = RecordState::Frozen(Box::new(freeze.clone()))
+        }
         Step::Adopt(step) => adopt(record, step, counters)?,
         Step::Decline(expected) => {
             record.linking.revision = record.linking.revision.max(*expected);
         }
         Step::Finish(step) => {
-            if let State::Frozen(freeze) = std::mem::take(&mut record.linking.state)
+            if let RecordState::Frozen(freeze) = std::mem::take(&mut record.linking.state)
                 && step.adopted
             {
                 let (to, _) = merge_from(freeze.into)?;
@@ -121,7 +126,7 @@ pub fn apply(
             // A pointer has no attributes, unless a restore has left a later opt-out on it.
             customer.attributes.extend(record.customer.consent());
             record.customer = detached;
-            record.linking.state = State::Customer;
+            record.linking.state = RecordState::Customer;
             customers = 1;
         }
         Step::Detached(merge) => {
@@ -179,5 +184,5 @@ fn become_pointer(record: &mut CustomerState, to: Identifier, counters: &mut Tal
         record.linking.adopted.clear();
     }
     let revision = record.linking.revision;
-    record.linking.state = State::Pointer { to, revision };
+    record.linking.state = RecordState::Pointer { to, revision };
 }

@@ -406,7 +406,7 @@ impl Shop {
 }
 
 /// The log of the shard, and the replica that is up to date.
-pub struct World {
+pub struct TestShard {
     pub shop: Shop,
     pub first: TestReplica,
     pub log: Vec<(u64, Bytes)>,
@@ -428,9 +428,9 @@ pub fn body_of(mut decisions: Vec<Decision>, (term, node): (u64, u64)) -> Bytes 
     entry.encode_to_vec().into()
 }
 
-impl World {
-    pub fn new() -> World {
-        World {
+impl TestShard {
+    pub fn new() -> TestShard {
+        TestShard {
             shop: Shop::new(),
             first: TestReplica::new(),
             log: Vec::new(),
@@ -454,7 +454,7 @@ impl World {
 
     /// Applies the log to a replica, up to the index `to`.
     pub fn follow(&self, replica: &TestReplica, to: u64) {
-        World::replay(&self.log, replica, to);
+        TestShard::replay(&self.log, replica, to);
     }
 
     /// Applies the log to a replica, up to the index `to`.

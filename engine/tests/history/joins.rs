@@ -3,15 +3,15 @@
 use super::fixtures::*;
 use sojourn_cluster::Machine;
 use sojourn_engine::shard::read::{self, ReadError, Replica};
-use sojourn_engine::shard::state::Look;
+use sojourn_engine::shard::state::Lookup;
 use tokio::sync::mpsc::{self, error::TryRecvError};
 
 const CUSTOMERS: usize = 40;
 
 /// Checks that a new replica has all the data, and applies later entries like the others.
-fn joined(world: &mut World, joins: &TestReplica) {
-    world.follow_all(joins);
-    joins.is_like(&world.first, CUSTOMERS);
+fn joined(source: &mut TestShard, joins: &TestReplica) {
+    source.follow_all(joins);
+    joins.is_like(&source.first, CUSTOMERS);
     // Reload the evicted customers from the new replica, and evict some again.
     let evicted: Vec<usize> = (0..CUSTOMERS)
         .filter(|n| {
@@ -20,7 +20,7 @@ fn joined(world: &mut World, joins: &TestReplica) {
                 state
                     .look(TestReplica::hash_of(*n))
                     .expect("it can be read"),
-                Look::Evicted { .. }
+                Lookup::Evicted { .. }
             )
         })
         .collect();
@@ -34,75 +34,75 @@ fn joined(world: &mut World, joins: &TestReplica) {
         })
         .collect();
     assert!(mine.iter().all(Option::is_some));
-    world.send(evicted.clone(), "shop.opened");
-    world.send(evicted.clone(), "shop.closed");
-    world.send(evicted.into_iter().take(2), "leaves");
-    world.follow_all(joins);
-    joins.is_like(&world.first, CUSTOMERS);
+    source.send(evicted.clone(), "shop.opened");
+    source.send(evicted.clone(), "shop.closed");
+    source.send(evicted.into_iter().take(2), "leaves");
+    source.follow_all(joins);
+    joins.is_like(&source.first, CUSTOMERS);
     let before = joins.machine.history_upto();
     joins.checkpoint();
-    world.first.checkpoint();
+    source.first.checkpoint();
     assert!(joins.machine.history_upto() > before);
     assert_eq!(
         joins.machine.history_upto(),
-        world.first.machine.history_upto()
+        source.first.machine.history_upto()
     );
-    joins.is_like(&world.first, CUSTOMERS);
+    joins.is_like(&source.first, CUSTOMERS);
     assert!(joins.machine.history_is_whole());
 }
 
 #[test]
 fn one_who_joins_has_everything() {
-    let mut world = World::new();
-    world.shop.padding = 4_000;
-    world.usual();
-    world.first.checkpoint();
-    world.send(0..30, "shop.sang");
-    world.usual();
-    let snapshot = world.first.checkpoint();
+    let mut source = TestShard::new();
+    source.shop.padding = 4_000;
+    source.usual();
+    source.first.checkpoint();
+    source.send(0..30, "shop.sang");
+    source.usual();
+    let snapshot = source.first.checkpoint();
     // The following entries are only in memory on both replicas.
-    world.send(30..35, "shop.opened");
+    source.send(30..35, "shop.opened");
     let joins = TestReplica::new();
     assert_eq!(joins.machine.history_upto(), None);
-    let bytes = joins.take(&world.first, snapshot.0);
+    let bytes = joins.take(&source.first, snapshot.0);
     assert!(bytes > 700_000, "{bytes} bytes in several pieces");
     assert_eq!(joins.machine.history_upto(), Some(snapshot.0));
     joins.install(&snapshot).expect("it is installed");
     assert_eq!(joins.machine.state.lock().history_up_to, snapshot.0.index);
-    joined(&mut world, &joins);
+    joined(&mut source, &joins);
 
     // The new replica can pass everything on to another.
     let snapshot = joins.checkpoint();
     let next = TestReplica::new();
     next.take(&joins, snapshot.0);
     next.install(&snapshot).expect("it is installed");
-    joined(&mut world, &next);
+    joined(&mut source, &next);
 }
 
 #[test]
 fn one_who_was_away_gets_the_rest_only() {
-    let mut world = World::new();
-    world.shop.padding = 2_000;
-    world.usual();
+    let mut source = TestShard::new();
+    source.shop.padding = 2_000;
+    source.usual();
     let back = TestReplica::new();
-    world.follow(&back, 9);
+    source.follow(&back, 9);
     back.checkpoint();
-    world.first.checkpoint();
+    source.first.checkpoint();
     // One evicted customer is reloaded, one is reloaded and evicted again, and others are evicted.
-    world.send([6, 7], "shop.opened");
-    world.send([7], "shop.closed");
-    world.send([7, 3], "leaves");
-    let snapshot = world.first.checkpoint();
-    let all: usize = world
+    source.send([6, 7], "shop.opened");
+    source.send([7], "shop.closed");
+    source.send([7, 3], "leaves");
+    let snapshot = source.first.checkpoint();
+    let all: usize = source
         .first
         .pieces(None, snapshot.0)
         .iter()
         .map(Vec::len)
         .sum();
-    let bytes = back.take(&world.first, snapshot.0);
+    let bytes = back.take(&source.first, snapshot.0);
     assert!(bytes < all / 2, "{bytes} of {all} bytes");
     back.install(&snapshot).expect("it is installed");
-    joined(&mut world, &back);
+    joined(&mut source, &back);
     // The reloaded customer is no longer in the index.
     assert!(
         back.store()
@@ -113,24 +113,24 @@ fn one_who_was_away_gets_the_rest_only() {
 
 #[test]
 fn history_may_be_ahead_of_the_state() {
-    let mut world = World::new();
-    world.usual();
-    let snapshot = world.first.checkpoint();
+    let mut source = TestShard::new();
+    source.usual();
+    let snapshot = source.first.checkpoint();
     // After the checkpoint, one customer is reloaded, one is reloaded and evicted again, one is evicted and one ends.
-    world.send([6, 7], "shop.opened");
-    world.send([7, 0], "shop.closed");
-    world.send([7, 3], "leaves");
-    world.send([1], "shop.sang");
-    let ahead = world.first.checkpoint();
+    source.send([6, 7], "shop.opened");
+    source.send([7, 0], "shop.closed");
+    source.send([7, 3], "leaves");
+    source.send([1], "shop.sang");
+    let ahead = source.first.checkpoint();
     let joins = TestReplica::new();
-    joins.take(&world.first, snapshot.0);
+    joins.take(&source.first, snapshot.0);
     joins.install(&snapshot).expect("it is installed");
     assert_eq!(joins.machine.history_upto(), Some(ahead.0));
     assert!(joins.machine.history_is_whole());
 
     // Reads return only applied data, or report that the replica is behind.
     let reference = TestReplica::new();
-    world.follow(&reference, snapshot.0.index);
+    source.follow(&reference, snapshot.0.index);
     for n in 0..CUSTOMERS {
         let hash = TestReplica::hash_of(n);
         let records =
@@ -162,34 +162,34 @@ fn history_may_be_ahead_of_the_state() {
     joins.store().sound().expect("nothing is lost");
 
     // A checkpoint halfway neither moves the mark back nor duplicates history.
-    world.follow(&joins, snapshot.0.index + 3);
+    source.follow(&joins, snapshot.0.index + 3);
     assert_eq!(joins.machine.waiting_bytes(), 0);
     joins.checkpoint();
     assert_eq!(joins.machine.history_upto(), Some(ahead.0));
-    joined(&mut world, &joins);
+    joined(&mut source, &joins);
 }
 
 #[test]
 fn what_was_taken_by_half_does_no_harm_when_the_log_comes_instead() {
-    let mut world = World::new();
-    world.shop.padding = 6_000;
-    world.usual();
+    let mut source = TestShard::new();
+    source.shop.padding = 6_000;
+    source.usual();
     let back = TestReplica::new();
-    world.follow(&back, 9);
+    source.follow(&back, 9);
     back.checkpoint();
-    world.usual();
-    world.send([6, 7], "shop.opened");
-    world.send([7], "shop.closed");
-    world.send([7], "leaves");
-    let snapshot = world.first.checkpoint();
-    let pieces = world.first.pieces(back.machine.history_upto(), snapshot.0);
+    source.usual();
+    source.send([6, 7], "shop.opened");
+    source.send([7], "shop.closed");
+    source.send([7], "leaves");
+    let snapshot = source.first.checkpoint();
+    let pieces = source.first.pieces(back.machine.history_upto(), snapshot.0);
     assert!(pieces.len() > 2, "{} pieces", pieces.len());
     for piece in &pieces[..pieces.len() - 1] {
         back.machine.take_history(piece).expect("it is taken");
     }
     // The partial transfer has no effect, and is invisible to reads.
     let reference = TestReplica::new();
-    world.follow(&reference, 9);
+    source.follow(&reference, 9);
     assert_eq!(back.machine.history_upto(), Some(position(9)));
     for n in 0..CUSTOMERS {
         let hash = TestReplica::hash_of(n);
@@ -198,7 +198,7 @@ fn what_was_taken_by_half_does_no_harm_when_the_log_comes_instead() {
         assert_eq!(records(&back), records(&reference));
     }
     // The replica catches up from the log instead, with a checkpoint and a restart along the way.
-    world.follow(&back, 21);
+    source.follow(&back, 21);
     back.checkpoint();
     let late = back
         .machine
@@ -218,74 +218,74 @@ fn what_was_taken_by_half_does_no_harm_when_the_log_comes_instead() {
     let back = back.reopen();
     back.install(&state).expect("its own checkpoint");
     back.store().sound().expect("nothing is lost");
-    world.follow_all(&back);
-    back.is_like(&world.first, CUSTOMERS);
+    source.follow_all(&back);
+    back.is_like(&source.first, CUSTOMERS);
     back.checkpoint();
-    back.is_like(&world.first, CUSTOMERS);
-    joined(&mut world, &back);
+    back.is_like(&source.first, CUSTOMERS);
+    joined(&mut source, &back);
     assert!(!back.pieces(None, position(21)).is_empty());
 }
 
 #[test]
 fn what_was_taken_by_half_is_replaced_by_another_one_s() {
-    let mut world = World::new();
-    world.shop.padding = 6_000;
+    let mut source = TestShard::new();
+    source.shop.padding = 6_000;
     // The two senders checkpoint at different positions, so their pieces have different boundaries.
     let second = TestReplica::new();
     let back = TestReplica::new();
-    world.usual();
-    world.follow(&back, 6);
+    source.usual();
+    source.follow(&back, 6);
     back.checkpoint();
-    world.follow(&second, 9);
+    source.follow(&second, 9);
     second.checkpoint();
-    world.first.checkpoint();
-    world.send(0..30, "shop.sang");
-    world.usual();
-    world.follow(&second, 18);
+    source.first.checkpoint();
+    source.send(0..30, "shop.sang");
+    source.usual();
+    source.follow(&second, 18);
     second.checkpoint();
-    world.follow_all(&second);
+    source.follow_all(&second);
     let at = second.checkpoint().0;
-    let snapshot = world.first.checkpoint();
+    let snapshot = source.first.checkpoint();
     let has = back.machine.history_upto();
     let pieces = second.pieces(has, at);
     for piece in &pieces[..pieces.len() / 2] {
         back.machine.take_history(piece).expect("it is taken");
     }
     let back = back.reopen();
-    back.take(&world.first, snapshot.0);
+    back.take(&source.first, snapshot.0);
     back.install(&snapshot).expect("it is installed");
-    joined(&mut world, &back);
+    joined(&mut source, &back);
 }
 
 #[test]
 fn a_checkpoint_of_one_s_own_may_come_before_the_snapshot() {
-    let mut world = World::new();
-    world.usual();
+    let mut source = TestShard::new();
+    source.usual();
     let back = TestReplica::new();
-    world.follow(&back, 3);
+    source.follow(&back, 3);
     back.checkpoint();
     // These entries are applied, but still buffered when the transfer arrives.
-    world.follow(&back, 9);
-    world.send(0..30, "shop.sang");
-    let snapshot = world.first.checkpoint();
-    back.take(&world.first, snapshot.0);
+    source.follow(&back, 9);
+    source.send(0..30, "shop.sang");
+    let snapshot = source.first.checkpoint();
+    back.take(&source.first, snapshot.0);
     back.checkpoint();
     assert_eq!(back.machine.history_upto(), Some(snapshot.0));
     // The snapshot is never installed, because the log has overtaken it.
-    world.usual();
-    world.follow_all(&back);
-    back.is_like(&world.first, CUSTOMERS);
+    source.usual();
+    source.follow_all(&back);
+    back.is_like(&source.first, CUSTOMERS);
     back.checkpoint();
-    joined(&mut world, &back);
+    joined(&mut source, &back);
 }
 
 #[test]
 fn what_was_taken_serves_to_rebuild() {
-    let mut world = World::new();
-    world.usual();
-    let snapshot = world.first.checkpoint();
+    let mut source = TestShard::new();
+    source.usual();
+    let snapshot = source.first.checkpoint();
     let joins = TestReplica::new();
-    joins.take(&world.first, snapshot.0);
+    joins.take(&source.first, snapshot.0);
     joins.install(&snapshot).expect("it is installed");
     let joins = joins.reopen();
     joins.machine.restore_begin();
@@ -293,19 +293,19 @@ fn what_was_taken_serves_to_rebuild() {
     let manifest = rebuilt.expect("there is history").manifest;
     let cover = sojourn_cluster::format::decode_cover(&manifest).expect("a cover");
     assert_eq!(cover, self::cover(snapshot.0));
-    joins.is_like(&world.first, CUSTOMERS);
-    joined(&mut world, &joins);
+    joins.is_like(&source.first, CUSTOMERS);
+    joined(&mut source, &joins);
 }
 
 #[test]
 fn a_snapshot_without_its_history_is_refused_and_changes_nothing() {
-    let mut world = World::new();
-    world.usual();
+    let mut source = TestShard::new();
+    source.usual();
     let back = TestReplica::new();
-    world.follow(&back, 6);
+    source.follow(&back, 6);
     back.checkpoint();
     let before = back.everything(CUSTOMERS);
-    let snapshot = world.first.checkpoint();
+    let snapshot = source.first.checkpoint();
     let why = back
         .install(&snapshot)
         .expect_err("history does not go so far");
@@ -322,17 +322,17 @@ fn a_snapshot_without_its_history_is_refused_and_changes_nothing() {
 
 #[test]
 fn while_a_state_comes_the_one_before_is_read() {
-    let mut world = World::new();
-    world.usual();
+    let mut source = TestShard::new();
+    source.usual();
     let back = TestReplica::new();
-    world.follow(&back, 6);
+    source.follow(&back, 6);
     back.checkpoint();
-    world.follow(&back, 9);
-    let snapshot = world.first.checkpoint();
+    source.follow(&back, 9);
+    let snapshot = source.first.checkpoint();
     let catalog = back.machine.catalog.subscribe();
     let (actions, mut applied) = mpsc::unbounded_channel();
     *back.machine.actions.lock() = Some(actions);
-    back.take(&world.first, snapshot.0);
+    back.take(&source.first, snapshot.0);
     let before = (back.applied(), back.machine.hash());
     back.machine.restore_begin();
     for chunk in &snapshot.1 {
@@ -356,16 +356,16 @@ fn while_a_state_comes_the_one_before_is_read() {
             .try_recv()
             .is_err_and(|e| e == TryRecvError::Disconnected)
     );
-    joined(&mut world, &back);
+    joined(&mut source, &back);
 }
 
 #[test]
 fn a_forgotten_shard_can_be_joined_again() {
-    let mut world = World::new();
-    world.usual();
-    let snapshot = world.first.checkpoint();
+    let mut source = TestShard::new();
+    source.usual();
+    let snapshot = source.first.checkpoint();
     let place = TestReplica::new();
-    place.take(&world.first, snapshot.0);
+    place.take(&source.first, snapshot.0);
     place.install(&snapshot).expect("it is installed");
     let mut gone = place.reopen();
     for _ in 0..2 {
@@ -391,58 +391,58 @@ fn a_forgotten_shard_can_be_joined_again() {
             .store()
             .unmatched(SHARD, (u64::MAX, 0), |signal| panic!("{signal:?}"));
         unmatched.expect("they can be read");
-        for (index, id) in world.first.ids() {
+        for (index, id) in source.first.ids() {
             assert_eq!(gone.store().receipt(SHARD, id), Ok(None), "entry {index}");
         }
         gone = gone.reopen();
     }
     gone.machine.restore_begin();
     gone.machine.restore_end(None).expect("nothing to restore");
-    gone.take(&world.first, snapshot.0);
+    gone.take(&source.first, snapshot.0);
     gone.install(&snapshot).expect("it is installed");
-    joined(&mut world, &gone);
+    joined(&mut source, &gone);
 }
 
 #[test]
 fn forgetting_one_shard_leaves_the_others() {
-    let mut world = World::new();
-    world.usual();
-    world.first.checkpoint();
-    let before = world.first.everything(CUSTOMERS);
-    world
+    let mut source = TestShard::new();
+    source.usual();
+    source.first.checkpoint();
+    let before = source.first.everything(CUSTOMERS);
+    source
         .first
         .store()
         .forget_shard(SHARD + 1)
         .expect("nothing to forget");
-    world
+    source
         .first
         .store()
         .forget_shard(SHARD - 1)
         .expect("nothing to forget");
-    assert_eq!(before, world.first.everything(CUSTOMERS));
+    assert_eq!(before, source.first.everything(CUSTOMERS));
 }
 
 /// The lost indexes are reused by entries that the shard never sees.
 #[test]
 fn a_log_that_lost_what_history_has_is_noticed() {
-    let mut world = World::new();
-    world.usual();
-    world.first.checkpoint();
-    let last = world.first.applied();
+    let mut source = TestShard::new();
+    source.usual();
+    source.first.checkpoint();
+    let last = source.first.applied();
     let (cut, longer) = (last - 3, last + 50);
-    assert_eq!(world.first.machine.beyond_log(last), Ok(None));
-    assert_eq!(world.first.machine.beyond_log(longer), Ok(None));
-    let World { first, log, .. } = world;
+    assert_eq!(source.first.machine.beyond_log(last), Ok(None));
+    assert_eq!(source.first.machine.beyond_log(longer), Ok(None));
+    let TestShard { first, log, .. } = source;
     let place = first.reopen();
     place.machine.restore_begin();
     place.machine.restore_end(None).expect("nothing to restore");
-    World::replay(&log, &place, cut);
+    TestShard::replay(&log, &place, cut);
     for applied in [cut, longer] {
         let why = place.machine.beyond_log(applied).expect("it can be read");
         let why = why.expect("history has more");
         let expected = format!("it goes up to entry {last} of shard 3, but the log ends at {cut}");
         assert_eq!(why, expected);
     }
-    World::replay(&log, &place, last);
+    TestShard::replay(&log, &place, last);
     assert_eq!(place.machine.beyond_log(longer), Ok(None));
 }

@@ -52,10 +52,10 @@ fn customers(piece: &HistoryPiece, mut f: impl FnMut(&mut stored::HistoryCustome
 
 #[test]
 fn what_is_no_history_of_this_shard_is_refused_and_nothing_counts() {
-    let mut world = World::new();
-    world.usual();
-    let snapshot = world.first.checkpoint();
-    let pieces = world.first.pieces(None, snapshot.0);
+    let mut source = TestShard::new();
+    source.usual();
+    let snapshot = source.first.checkpoint();
+    let pieces = source.first.pieces(None, snapshot.0);
     let [piece] = &pieces[..] else {
         panic!("{} pieces", pieces.len());
     };
@@ -194,18 +194,18 @@ fn what_is_no_history_of_this_shard_is_refused_and_nothing_counts() {
         read.expect("there are none");
     }
     // A valid transfer still succeeds afterwards.
-    place.take(&world.first, snapshot.0);
+    place.take(&source.first, snapshot.0);
     place.install(&snapshot).expect("it is installed");
-    place.is_like(&world.first, 30);
+    place.is_like(&source.first, 30);
 }
 
 #[test]
 fn pieces_come_in_order_and_all_of_them() {
-    let mut world = World::new();
-    world.shop.padding = 9_000;
-    world.usual();
-    let snapshot = world.first.checkpoint();
-    let pieces = world.first.pieces(None, snapshot.0);
+    let mut source = TestShard::new();
+    source.shop.padding = 9_000;
+    source.usual();
+    let snapshot = source.first.checkpoint();
+    let pieces = source.first.pieces(None, snapshot.0);
     assert!(pieces.len() > 2, "{} pieces", pieces.len());
     assert!(pieces.iter().all(|p| p.len() < 300 << 10));
     let place = TestReplica::new();
@@ -235,23 +235,23 @@ fn pieces_come_in_order_and_all_of_them() {
     assert!(taken().is_err(), "once");
     assert_eq!(place.machine.history_upto(), Some(snapshot.0));
     place.install(&snapshot).expect("it is installed");
-    place.is_like(&world.first, 30);
+    place.is_like(&source.first, 30);
 }
 
 #[test]
 fn what_one_does_not_have_one_does_not_give() {
-    let mut world = World::new();
-    world.usual();
-    let none = world.first.machine.history_after(None, position(3));
+    let mut source = TestShard::new();
+    source.usual();
+    let none = source.first.machine.history_after(None, position(3));
     assert!(none.is_err_and(|why| why.contains("there is no history of shard 3")));
-    let at = world.first.checkpoint().0;
-    let further = world
+    let at = source.first.checkpoint().0;
+    let further = source
         .first
         .machine
         .history_after(None, position(at.index + 3));
     assert!(further.is_err_and(|why| why.contains("history of shard 3 ends at entry")));
     // An up-to-date replica receives only the mark.
-    let pieces = world.first.pieces(Some(at), at);
+    let pieces = source.first.pieces(Some(at), at);
     let all: Vec<Item> = pieces.iter().flat_map(|p| items(&opened(p))).collect();
     assert!(matches!(&all[..], [Item::Mark(_)]), "{all:?}");
 }
@@ -259,11 +259,11 @@ fn what_one_does_not_have_one_does_not_give() {
 /// Receipts from expired days are dropped, and those from future days are filed under tomorrow.
 #[test]
 fn receipts_of_days_that_are_over_are_not_taken() {
-    let mut world = World::new();
-    world.usual();
-    let snapshot = world.first.checkpoint();
-    let piece = opened(&world.first.pieces(None, snapshot.0)[0]);
-    let ids = world.first.ids();
+    let mut source = TestShard::new();
+    source.usual();
+    let snapshot = source.first.checkpoint();
+    let piece = opened(&source.first.pieces(None, snapshot.0)[0]);
+    let ids = source.first.ids();
     for (day, kept) in [(12, false), (u32::MAX, true)] {
         let place = TestReplica::new();
         let piece = with(&piece, |item| {
@@ -294,11 +294,11 @@ fn receipts_of_days_that_are_over_are_not_taken() {
 /// A transfer is a consistent snapshot, although the sender keeps applying entries.
 #[test]
 fn what_is_given_is_of_the_moment_when_it_began() {
-    let mut world = World::new();
-    world.shop.padding = 6_000;
-    world.usual();
-    let snapshot = world.first.checkpoint();
-    let mut given = world
+    let mut source = TestShard::new();
+    source.shop.padding = 6_000;
+    source.usual();
+    let snapshot = source.first.checkpoint();
+    let mut given = source
         .first
         .machine
         .history_after(None, snapshot.0)
@@ -309,17 +309,17 @@ fn what_is_given_is_of_the_moment_when_it_began() {
     place.machine.take_history(&first).expect("it is taken");
     // Meanwhile, customers are reloaded and evicted, checkpoints are written, and a day of receipts expires.
     let back: Vec<usize> = (0..30).filter(|n| n % 10 > 5).collect();
-    world.send(back.clone(), "shop.opened");
-    world.send((0..30).filter(|n| n % 10 == 4), "leaves");
-    world.first.checkpoint();
+    source.send(back.clone(), "shop.opened");
+    source.send((0..30).filter(|n| n % 10 == 4), "leaves");
+    source.first.checkpoint();
     let later = sojourn_engine::clock::wall().plus(Span::from_seconds(10 * 86_400));
-    world
+    source
         .first
         .store()
         .expire(SHARD, later, keep())
         .expect("they expire");
-    let id = world.first.ids()[0];
-    assert_eq!(world.first.store().receipt(SHARD, id.1), Ok(None));
+    let id = source.first.ids()[0];
+    assert_eq!(source.first.store().receipt(SHARD, id.1), Ok(None));
     while let Some(piece) = given.next_piece().expect("it can be read") {
         place.machine.take_history(&piece).expect("it is taken");
     }
@@ -327,8 +327,8 @@ fn what_is_given_is_of_the_moment_when_it_began() {
     assert_eq!(place.machine.history_upto(), Some(snapshot.0));
     place.install(&snapshot).expect("it is installed");
     let reference = TestReplica::new();
-    world.follow(&reference, snapshot.0.index);
+    source.follow(&reference, snapshot.0.index);
     place.is_like(&reference, 30);
-    world.follow_all(&place);
-    assert_eq!(place.machine.hash(), world.first.machine.hash());
+    source.follow_all(&place);
+    assert_eq!(place.machine.hash(), source.first.machine.hash());
 }

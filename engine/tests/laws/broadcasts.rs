@@ -33,7 +33,8 @@ pub fn send(engine: &mut Engine, name: &str) {
         state: BroadcastState::Sending.into(),
         ..Default::default()
     };
-    let started = broadcasts::Step::Start.apply(&broadcast, &engine.shard.view().batches, now);
+    let started =
+        broadcasts::BroadcastStep::Start.apply(&broadcast, &engine.shard.view().batches, now);
     let mut change = started.unwrap().unwrap();
     engine.change_catalog(|catalog| catalog.change_broadcast(change.clone()));
 

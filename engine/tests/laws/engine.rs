@@ -15,7 +15,7 @@ use sojourn_engine::history::{Keep, Store};
 use sojourn_engine::level::ClusterLevel;
 use sojourn_engine::linking::Records;
 use sojourn_engine::linking::route::Router;
-use sojourn_engine::owner::{Parts, Shard};
+use sojourn_engine::owner::{Shard, ShardParts};
 use sojourn_engine::request::{CustomerKey, ExecutionKey, Input, Reply};
 use sojourn_engine::shard::customer::CustomerState;
 use sojourn_engine::shard::decision::Decision;
@@ -97,7 +97,7 @@ impl Engine {
             let env = ShardEnv { clock, executor };
             let machine = Arc::new(ShardMachine::new(0, history, keep, env));
             let group = host.open_group(GroupId::of_shard(ShardId(0)), machine.clone(), vec![1]);
-            let shard = Shard::new(Parts {
+            let shard = Shard::new(ShardParts {
                 group: group.await.expect("a group"),
                 machine,
                 customers: Arc::new(ActiveCustomers::new(Arc::default())),

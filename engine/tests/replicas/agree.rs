@@ -5,7 +5,7 @@ use bytes::Bytes;
 use sojourn_engine::shard::awake::NEW_MAX;
 use sojourn_engine::shard::customer::{Slot, pack};
 use sojourn_engine::shard::decision::Decision;
-use sojourn_engine::shard::state::{Look, ShardState, Verdict, idle_before};
+use sojourn_engine::shard::state::{Lookup, ShardState, Verdict, idle_before};
 use sojourn_journey::identifier::customer_hash;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -87,8 +87,8 @@ fn a_decision_on_another_state_is_ignored_by_all_and_changes_nothing() {
 /// The packed customers of a hash that are in memory.
 fn packed(state: &ShardState, hash: u64) -> Bytes {
     match state.look(hash).expect("the state can be read") {
-        Look::Here(bucket) => pack(&bucket).into(),
-        Look::Evicted { .. } | Look::Nobody => panic!("they are not in memory"),
+        Lookup::Here(bucket) => pack(&bucket).into(),
+        Lookup::Evicted { .. } | Lookup::Nobody => panic!("they are not in memory"),
     }
 }
 

@@ -18,7 +18,7 @@ use sojourn_engine::catalog::View;
 use sojourn_engine::clock::Clock;
 use sojourn_engine::history::{Keep, Memory, Store};
 use sojourn_engine::level::ClusterLevel;
-use sojourn_engine::owner::{Parts, Shard};
+use sojourn_engine::owner::{Shard, ShardParts};
 use sojourn_engine::request::{CustomerKey, InFlight};
 use sojourn_engine::shard::decision::{Decision, DecisionPart};
 use sojourn_engine::shard::env::ShardEnv;
@@ -179,7 +179,7 @@ impl NodeShards {
             clock: self.clock.clone(),
             now: self.now.clone(),
         };
-        let shard = Shard::new(Parts {
+        let shard = Shard::new(ShardParts {
             machine: machine.inner.clone(),
             group,
             customers: Arc::new(ActiveCustomers::new(self.in_flight.clone())),

@@ -5,7 +5,7 @@
 
 /// The step of the SMTP dialogue that was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum SmtpStep {
     /// The greeting, `EHLO`, `STARTTLS` or `AUTH`.
     Handshake,
     /// `MAIL FROM`.
@@ -45,15 +45,15 @@ const MALFORMED_ADDRESS: [&str; 6] = [
 ];
 
 /// Classifies a reply. `text` is what follows the code; `recipient` is ignored where the text quotes it.
-pub(super) fn classify(step: Step, code: u16, text: &str, recipient: &str) -> Fault {
+pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -> Fault {
     let text = text.to_lowercase().replace(&recipient.to_lowercase(), "");
     let mentions = |words: &[&str]| words.iter().any(|word| text.contains(word));
     let about_us = mentions(&["sender", "from address", "helo", "ehlo", "authenticat"]);
     let status = enhanced_status(&text);
-    let about_recipient = step == Step::Recipient
+    let about_recipient = step == SmtpStep::Recipient
         && (matches!(status, Some((1 | 2, _))) || mentions(&["domain", "mailbox", "greylist"]));
     // A new connection gets around a limit on the messages per connection.
-    let about_connection = step == Step::Sender && mentions(&["session", "connection"]);
+    let about_connection = step == SmtpStep::Sender && mentions(&["session", "connection"]);
     let about_rate = mentions(&[
         "throttl",
         "too many",
@@ -64,22 +64,27 @@ pub(super) fn classify(step: Step, code: u16, text: &str, recipient: &str) -> Fa
     ]) || text
         .split(|c: char| !c.is_alphabetic())
         .any(|word| word.starts_with("rate"))
-        || (code == 454 && step != Step::Handshake && !about_us && !mentions(&["denied", "tls"]));
+        || (code == 454
+            && step != SmtpStep::Handshake
+            && !about_us
+            && !mentions(&["denied", "tls"]));
     match (code / 100, step, status) {
         (4, ..) if about_rate && !about_recipient && !about_connection => Fault::Throttled,
-        _ if code == 421 || matches!(step, Step::Handshake | Step::Sender) => Fault::RelayDown,
-        (4, Step::Recipient, None | Some((1 | 2, _))) if !about_us => Fault::RecipientBusy,
+        _ if code == 421 || matches!(step, SmtpStep::Handshake | SmtpStep::Sender) => {
+            Fault::RelayDown
+        }
+        (4, SmtpStep::Recipient, None | Some((1 | 2, _))) if !about_us => Fault::RecipientBusy,
         (5, _, Some((1, 1..=4 | 6 | 10) | (2, 1))) if !about_us => Fault::HardBounce,
         // After DATA, Microsoft 365 also uses 5.2.2 for the sender's own mailbox.
-        (5, Step::Recipient, Some((2, 2 | 3))) => Fault::SoftBounce,
-        (5, Step::Data, Some((6, _) | (3, 4) | (2, 3))) => Fault::Message,
-        (5, Step::Data, None) if code == 552 && !mentions(&["quota", "daily", "rate"]) => {
+        (5, SmtpStep::Recipient, Some((2, 2 | 3))) => Fault::SoftBounce,
+        (5, SmtpStep::Data, Some((6, _) | (3, 4) | (2, 3))) => Fault::Message,
+        (5, SmtpStep::Data, None) if code == 552 && !mentions(&["quota", "daily", "rate"]) => {
             Fault::Message
         }
         // Amazon SES does not say which of the message's addresses is malformed.
         (5, _, None) if code == 554 && mentions(&MALFORMED_ADDRESS) => Fault::Message,
         // These statuses say nothing beyond the reply code, so the wording has to.
-        (5, Step::Recipient, None | Some((0 | 5, _) | (1, 0))) if !about_us => {
+        (5, SmtpStep::Recipient, None | Some((0 | 5, _) | (1, 0))) if !about_us => {
             let unknown = [
                 "unknown user",
                 "user unknown",
@@ -132,7 +137,7 @@ fn enhanced_status(text: &str) -> Option<(u16, u16)> {
 #[cfg(test)]
 mod tests {
     use super::Fault::*;
-    use super::Step::*;
+    use super::SmtpStep::*;
     use super::classify;
 
     #[test]

@@ -3,7 +3,7 @@
 //! A connection must be dropped after a timeout or a cancellation, so that a late reply is never mistaken for the answer to
 //! a later command. Commands are not pipelined, because lettre sends one line at a time and waits for its reply.
 
-use super::reply::{Fault, Step, classify};
+use super::reply::{Fault, SmtpStep, classify};
 use lettre::Address;
 use lettre::transport::smtp::Error;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
@@ -83,7 +83,7 @@ impl Connection {
         login: Option<Credentials>,
     ) -> Result<Connection, SendError> {
         let failed =
-            |what: &'static str| move |error: Error| refusal(Step::Handshake, what, &error, "");
+            |what: &'static str| move |error: Error| refusal(SmtpStep::Handshake, what, &error, "");
         let handshake = async {
             let implicit = (target.security == Security::Implicit)
                 .then(&tls)
@@ -171,7 +171,7 @@ impl Connection {
         }
         let within = within.min(self.timeout);
         let mail = self.smtp.command(Mail::new(Some(from.clone()), parameters));
-        expect(Step::Sender, "MAIL FROM", &[250], to, within, mail).await?;
+        expect(SmtpStep::Sender, "MAIL FROM", &[250], to, within, mail).await?;
         self.is_reused = true;
         Ok(())
     }
@@ -180,7 +180,7 @@ impl Connection {
     pub async fn recipient(&mut self, to: &Address, within: Duration) -> Result<(), SendError> {
         let within = within.min(self.timeout);
         let rcpt = self.smtp.command(Rcpt::new(to.clone(), Vec::new()));
-        expect(Step::Recipient, RCPT_TO, &[250, 251], to, within, rcpt).await?;
+        expect(SmtpStep::Recipient, RCPT_TO, &[250, 251], to, within, rcpt).await?;
         Ok(())
     }
 
@@ -193,7 +193,7 @@ impl Connection {
     ) -> Result<String, SendError> {
         let within = within.min(self.timeout);
         expect(
-            Step::Data,
+            SmtpStep::Data,
             DATA,
             &[354],
             to,
@@ -203,7 +203,7 @@ impl Connection {
         .await?;
         // Giving up early here would send a duplicate of a message that the relay goes on to deliver.
         let transfer = self.smtp.message(message);
-        let reply = expect(Step::Data, MESSAGE, &[250], to, self.timeout, transfer).await?;
+        let reply = expect(SmtpStep::Data, MESSAGE, &[250], to, self.timeout, transfer).await?;
         self.was_throttled = false;
         Ok(reply)
     }
@@ -211,7 +211,7 @@ impl Connection {
 
 /// Waits for a reply with one of the `accepted` codes. The library itself takes any 2xx or 3xx for success.
 async fn expect(
-    step: Step,
+    step: SmtpStep,
     what: &str,
     accepted: &[u16],
     to: &Address,
@@ -235,7 +235,7 @@ async fn expect(
     }
 }
 
-fn refusal(step: Step, what: &str, error: &Error, recipient: &str) -> SendError {
+fn refusal(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> SendError {
     let Some(code) = error.status().map(u16::from) else {
         return SendError::down(format!("{what} failed: {}", shorten(&chain(error))));
     };
@@ -251,8 +251,8 @@ fn refusal(step: Step, what: &str, error: &Error, recipient: &str) -> SendError 
 pub(super) fn recorded_fault(error: &str, recipient: &str) -> Option<Fault> {
     let refusal = RelayRefusal::of(error)?;
     let step = match refusal.of_recipient {
-        true => Step::Recipient,
-        false => Step::Data,
+        true => SmtpStep::Recipient,
+        false => SmtpStep::Data,
     };
     Some(classify(step, refusal.code, refusal.reply, recipient))
 }

@@ -5,7 +5,7 @@ use crate::actions::work_board::WorkItem;
 use crate::quota::Daily;
 use crate::request::{CustomerKey, ExecutionKey, Input};
 use crate::shard::customer::CustomerState;
-use crate::shard::state::Look;
+use crate::shard::state::Lookup;
 use sojourn_journey::audience::{Key, notice_of};
 use sojourn_journey::contact::{message::Standing, screen};
 use sojourn_journey::decide::AttemptResult;
@@ -25,8 +25,8 @@ impl Scheduler {
     /// Starts what is due in a bucket, and returns when to examine it next. Work in progress is examined when it ends.
     pub(super) fn examine(&mut self, hash: u64, now: Time) -> Option<Time> {
         let bucket = match self.context.state.lock().open(hash) {
-            Ok(Look::Here(bucket)) => bucket,
-            Ok(Look::Nobody | Look::Evicted { .. }) => Arc::default(),
+            Ok(Lookup::Here(bucket)) => bucket,
+            Ok(Lookup::Nobody | Lookup::Evicted { .. }) => Arc::default(),
             Err(error) => {
                 tracing::error!(shard = self.context.shard, %error, "a customer cannot be read");
                 return None;

@@ -5,7 +5,7 @@ use crate::actions::contact;
 use crate::actions::work_board::WorkItem;
 use crate::convert::linking::{merge_to, packed_to};
 use crate::linking::owed;
-use crate::linking::record::State;
+use crate::linking::record::RecordState;
 use crate::past;
 use crate::request::{CustomerKey, ExecutionKey};
 use crate::shard::context::ShardContext;
@@ -25,7 +25,7 @@ const CLAIM_GRACE: Duration = Duration::from_secs(2);
 
 /// A request that is being repeated until it is answered.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Errand {
+pub(super) enum LinkJob {
     /// The offer of a frozen record.
     Offer,
     /// The detach for this merge.
@@ -78,21 +78,21 @@ impl Scheduler {
             key: record.customer.key.clone(),
         };
         for detach in &record.linking.detaches {
-            let errand = (who.clone(), Errand::Detach(detach.merge.clone()));
-            if self.running.insert(errand.clone()) {
+            let job = (who.clone(), LinkJob::Detach(detach.merge.clone()));
+            if self.running.insert(job.clone()) {
                 let (records, detach) = (records.clone(), detach.clone());
-                self.errands.spawn(async move {
-                    owed::detach(&*records, &errand.0, detach).await;
-                    errand
+                self.link_jobs.spawn(async move {
+                    owed::detach(&*records, &job.0, detach).await;
+                    job
                 });
             }
         }
-        let State::Frozen(freeze) = &record.linking.state else {
+        let RecordState::Frozen(freeze) = &record.linking.state else {
             return;
         };
         let in_flight = self.in_flight(&who, record, now, work);
-        let errand = (who, Errand::Offer);
-        if !self.running.insert(errand.clone()) {
+        let job = (who, LinkJob::Offer);
+        if !self.running.insert(job.clone()) {
             return;
         }
         let mut offer = stored::Offer {
@@ -103,15 +103,15 @@ impl Scheduler {
             in_flight,
         };
         let (context, record) = (self.context.clone(), Arc::new(record.clone()));
-        self.errands.spawn(async move {
-            let waiting = context.merges.wait(&errand.0);
-            while let Err(error) = complete_offer(&context, &errand.0, &record, &mut offer).await {
+        self.link_jobs.spawn(async move {
+            let waiting = context.merges.wait(&job.0);
+            while let Err(error) = complete_offer(&context, &job.0, &record, &mut offer).await {
                 tracing::error!(error, "cannot prepare a merge");
                 tokio::time::sleep(READ_AGAIN).await;
             }
-            owed::offer(&*records, &errand.0, offer).await;
+            owed::offer(&*records, &job.0, offer).await;
             drop(waiting);
-            errand
+            job
         });
     }
 
@@ -153,25 +153,25 @@ impl Scheduler {
         result: stored::ForwardedResult,
     ) {
         self.free_slot(&(who.clone(), key.clone(), result.action));
-        let errand = (who, Errand::Result(key, result.action));
+        let job = (who, LinkJob::Result(key, result.action));
         let records = self.runner.records();
-        self.errands.spawn(async move {
+        self.link_jobs.spawn(async move {
             if let Some(records) = records {
-                owed::forward(&*records, &errand.0, result).await;
+                owed::forward(&*records, &job.0, result).await;
             }
-            errand
+            job
         });
     }
 
     /// Looks at a record again after one of its requests was answered.
-    pub(super) fn errand_done(&mut self, errand: (CustomerKey, Errand)) {
-        self.running.remove(&errand);
-        let (who, errand) = errand;
+    pub(super) fn link_job_done(&mut self, job: (CustomerKey, LinkJob)) {
+        self.running.remove(&job);
+        let (who, job) = job;
         let hash = who.hash;
-        match errand {
-            Errand::Result(key, number) => self.finish(&(who, key, number)),
-            Errand::Resubmit(key, number) => return self.resubmit((who, key, number)),
-            Errand::Offer | Errand::Detach(_) => {}
+        match job {
+            LinkJob::Result(key, number) => self.finish(&(who, key, number)),
+            LinkJob::Resubmit(key, number) => return self.resubmit((who, key, number)),
+            LinkJob::Offer | LinkJob::Detach(_) => {}
         }
         self.look(hash);
     }

@@ -1,7 +1,7 @@
 //! Records the results of attempts. An outgoing attempt keeps its place in its queue until then, so a shard that cannot
 //! commit soon stops sending. Its result stays in the outlet and is resubmitted, so the attempt is not repeated.
 
-use super::linking::Errand;
+use super::linking::LinkJob;
 use super::{LATER, SOON, Scheduler, Sent};
 use crate::convert::linking::result_to;
 use crate::request::{CustomerKey, ExecutionKey, Input, Reply};
@@ -85,9 +85,9 @@ impl Scheduler {
         }
         let pause = if is_transient { SOON } else { LATER };
         let (who, key, number) = action.clone();
-        self.errands.spawn(async move {
+        self.link_jobs.spawn(async move {
             tokio::time::sleep(Duration::from_micros(pause.0.unsigned_abs())).await;
-            (who, Errand::Resubmit(key, number))
+            (who, LinkJob::Resubmit(key, number))
         });
         true
     }

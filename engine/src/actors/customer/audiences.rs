@@ -3,7 +3,7 @@
 use super::AwakeCustomer;
 use super::draft::{Draft, Response};
 use crate::history::id_hash;
-use crate::linking::record::State;
+use crate::linking::record::RecordState;
 use crate::request::{Input, Reply};
 use crate::shard::customer::CustomerState;
 use sojourn_journey::audience::Cause;
@@ -20,7 +20,7 @@ const SIGNAL_AFTER_MERGE: Span = Span::from_seconds(10);
 impl AwakeCustomer {
     /// Whether the record is a customer who decides their own inputs.
     pub(super) fn is_customer(&self) -> bool {
-        (self.living()).is_some_and(|known| known.linking.state == State::Customer)
+        (self.living()).is_some_and(|known| known.linking.state == RecordState::Customer)
     }
 
     /// A copy of the pending record with up-to-date memberships. For `force`, see [`turn::Input::CatchUp`].
@@ -98,7 +98,7 @@ impl AwakeCustomer {
         let view = self.context.view();
         let audiences = &view.workspace_or_empty(&self.me.workspace).audiences;
         let after = draft.record.as_ref().filter(|_| !audiences.is_empty());
-        let Some(after) = after.filter(|after| after.linking.state == State::Customer) else {
+        let Some(after) = after.filter(|after| after.linking.state == RecordState::Customer) else {
             return;
         };
         // Without a signal, it has no history to fill from, and the sweep may have passed it.

@@ -14,12 +14,12 @@ use crate::convert::linking::{
 use crate::convert::value::identifier_from;
 use crate::convert::{Unreadable, need};
 use crate::limits;
-use crate::linking::record::{self, State};
+use crate::linking::record::{self, RecordState};
 use crate::linking::route::Resolved;
 use crate::linking::{Answer, Step};
 use crate::request::{ExecutionKey, Input, Reply};
 use crate::shard::customer::CustomerState;
-use crate::shard::state::Look;
+use crate::shard::state::Lookup;
 use prost::Message;
 use sojourn_journey::adoption::{self, Merge, Position};
 use sojourn_journey::broadcast;
@@ -120,10 +120,10 @@ impl AwakeCustomer {
         };
         let look = self.context.state.lock().look(self.me.hash)?;
         Ok(match look {
-            Look::Nobody => false,
-            Look::Here(bucket) => bucket.iter().any(|record| record.last == Some(last)),
+            Lookup::Nobody => false,
+            Lookup::Here(bucket) => bucket.iter().any(|record| record.last == Some(last)),
             // The next request reads the evicted record, which the next decision must bring back.
-            Look::Evicted { .. } => self.returning.is_some(),
+            Lookup::Evicted { .. } => self.returning.is_some(),
         })
     }
 
@@ -201,7 +201,7 @@ impl AwakeCustomer {
             return Ok(Answer::Busy.into());
         }
         let fits = record.linking.revision == expected
-            && record.linking.state == State::Customer
+            && record.linking.state == RecordState::Customer
             && exceeds_limits(&record.customer, &theirs.customer).is_none();
         if fits {
             self.session.not_before(theirs.last_at);
@@ -337,7 +337,7 @@ impl AwakeCustomer {
         finish: &stored::Finish,
     ) -> Result<Response, Unreadable> {
         let command_id = match &record.linking.state {
-            State::Frozen(freeze) if record.linking.revision == finish.revision => {
+            RecordState::Frozen(freeze) if record.linking.revision == finish.revision => {
                 let completes = Some(&freeze.command_id).filter(|_| finish.adopted);
                 completes.cloned().unwrap_or_default()
             }

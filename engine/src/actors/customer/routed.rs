@@ -1,7 +1,7 @@
 //! In a workspace that links identifiers, turns away the inputs that this record must not decide.
 
 use super::{AwakeCustomer, Fault};
-use crate::linking::record::State;
+use crate::linking::record::RecordState;
 use crate::linking::route::Resolved;
 use crate::linking::{Answer, MERGING, Routing, Step};
 use crate::request::{Input, Reply, Request};
@@ -96,9 +96,9 @@ impl AwakeCustomer {
     /// The answer of a record that is not a customer.
     pub(super) fn elsewhere(&self) -> Option<Answer> {
         match &self.known.as_ref()?.linking.state {
-            State::Customer => None,
-            State::Frozen(_) => Some(Answer::Busy),
-            State::Pointer { to, .. } => Some(Answer::Pointer(to.clone())),
+            RecordState::Customer => None,
+            RecordState::Frozen(_) => Some(Answer::Busy),
+            RecordState::Pointer { to, .. } => Some(Answer::Pointer(to.clone())),
         }
     }
 }

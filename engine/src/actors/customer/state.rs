@@ -11,7 +11,7 @@ use crate::request::{CustomerKey, Input, Reply, Request};
 use crate::shard::context::ShardContext;
 use crate::shard::customer::{Bucket, CustomerState, DecisionId, unpack};
 use crate::shard::read::{self, ReadError};
-use crate::shard::state::Look;
+use crate::shard::state::Lookup;
 use crate::shard::{receipt, retention};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::execution::Execution;
@@ -64,9 +64,9 @@ impl AwakeCustomer {
         }
         let look = self.context.state.lock().open(self.me.hash)?;
         match look {
-            Look::Nobody => {}
-            Look::Here(bucket) => self.start_from(&bucket),
-            Look::Evicted { .. } => return Ok(Unread::Evicted),
+            Lookup::Nobody => {}
+            Lookup::Here(bucket) => self.start_from(&bucket),
+            Lookup::Evicted { .. } => return Ok(Unread::Evicted),
         }
         Ok(Unread::No)
     }
@@ -118,10 +118,10 @@ impl AwakeCustomer {
     pub(super) fn committed(&self) -> Result<Arc<Bucket>, Unreadable> {
         let look = self.context.state.lock().look(self.me.hash)?;
         Ok(match (look, &self.returning) {
-            (Look::Here(bucket), _) => bucket,
-            (Look::Evicted { .. }, Some(packed)) => Arc::new(unpack(packed)?),
+            (Lookup::Here(bucket), _) => bucket,
+            (Lookup::Evicted { .. }, Some(packed)) => Arc::new(unpack(packed)?),
             // The pending state is out of date, so the next decision will be ignored and made again.
-            (Look::Evicted { .. } | Look::Nobody, _) => Arc::default(),
+            (Lookup::Evicted { .. } | Lookup::Nobody, _) => Arc::default(),
         })
     }
 

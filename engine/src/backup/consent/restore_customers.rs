@@ -8,7 +8,7 @@ use crate::backup::restoring::Restore;
 use crate::clock;
 use crate::convert::linking::{merge_from, merge_to};
 use crate::erasure::RecordId;
-use crate::linking::record::State;
+use crate::linking::record::RecordState;
 use crate::shard::customer::CustomerState;
 use crate::shard::machine::ShardMachine;
 use crate::shard::state::Verdict;
@@ -210,9 +210,9 @@ impl Restore<'_> {
         while visited.insert(found.0.id()) {
             let record = &found.0;
             let (to, revision) = match &record.linking.state {
-                State::Customer => break,
-                State::Pointer { to, revision } => (to.clone(), *revision),
-                State::Frozen(freeze) => {
+                RecordState::Customer => break,
+                RecordState::Pointer { to, revision } => (to.clone(), *revision),
+                RecordState::Frozen(freeze) => {
                     let (into, _) = merge_from(freeze.into.clone()).map_err(|e| e.to_string())?;
                     (into, record.linking.revision)
                 }

@@ -28,7 +28,7 @@ fn news(state: &CatalogState) -> CatalogBroadcast {
 }
 
 /// Takes a step at an hour, and returns whether it changed anything.
-fn take(state: &mut CatalogState, step: Step, hour: i64) -> bool {
+fn take(state: &mut CatalogState, step: BroadcastStep, hour: i64) -> bool {
     let change = step.apply(&news(state), &state.batches, Time(hour * HOUR));
     let change = change.unwrap();
     change
@@ -58,21 +58,21 @@ fn withdrawn_at(broadcast: &CatalogBroadcast, hour: i64) -> Option<&'static str>
 #[test]
 fn a_broadcast_starts_one_batch_when_it_is_due() {
     let mut state = scheduled();
-    assert!(!take(&mut state, Step::Start, 0));
-    assert!(take(&mut state, Step::Pause, 0));
-    assert!(!take(&mut state, Step::Start, 1));
-    assert!(take(&mut state, Step::Resume(None), 1));
-    assert!(take(&mut state, Step::Start, 1));
-    assert!(!take(&mut state, Step::Start, 2));
-    assert!(!take(&mut state, Step::Resume(None), 2));
+    assert!(!take(&mut state, BroadcastStep::Start, 0));
+    assert!(take(&mut state, BroadcastStep::Pause, 0));
+    assert!(!take(&mut state, BroadcastStep::Start, 1));
+    assert!(take(&mut state, BroadcastStep::Resume(None), 1));
+    assert!(take(&mut state, BroadcastStep::Start, 1));
+    assert!(!take(&mut state, BroadcastStep::Start, 2));
+    assert!(!take(&mut state, BroadcastStep::Resume(None), 2));
     assert_eq!(state.broadcast_using("shop", "pro"), Some("news"));
     assert_eq!(state.broadcast_using("sho", "pro"), None);
 
-    assert!(take(&mut state, Step::Cancel, 2));
-    assert!(!take(&mut state, Step::Cancel, 2));
+    assert!(take(&mut state, BroadcastStep::Cancel, 2));
+    assert!(!take(&mut state, BroadcastStep::Cancel, 2));
     assert_eq!(state.batches.get(1).unwrap().state(), BatchState::Cancelled);
     assert_eq!(state.broadcast_using("shop", "pro"), None);
-    let resumed = Step::Resume(None).apply(&news(&state), &state.batches, Time(0));
+    let resumed = BroadcastStep::Resume(None).apply(&news(&state), &state.batches, Time(0));
     assert!(resumed.is_err());
 }
 
@@ -81,9 +81,9 @@ fn emails_are_late_a_day_after_their_time_or_the_last_resume() {
     let mut state = scheduled();
     assert_eq!(withdrawn_at(&news(&state), 25), None);
     assert_eq!(withdrawn_at(&news(&state), 26), Some(TOO_LATE));
-    take(&mut state, Step::Pause, 2);
+    take(&mut state, BroadcastStep::Pause, 2);
     assert_eq!(withdrawn_at(&news(&state), 99), None);
-    take(&mut state, Step::Resume(None), 100);
+    take(&mut state, BroadcastStep::Resume(None), 100);
     assert_eq!(withdrawn_at(&news(&state), 124), None);
     assert_eq!(withdrawn_at(&news(&state), 125), Some(TOO_LATE));
 }
@@ -91,8 +91,8 @@ fn emails_are_late_a_day_after_their_time_or_the_last_resume() {
 #[test]
 fn a_restore_does_not_reopen_a_broadcast_that_had_ended() {
     let mut state = scheduled();
-    take(&mut state, Step::Start, 1);
-    take(&mut state, Step::Finish, 2);
+    take(&mut state, BroadcastStep::Start, 1);
+    take(&mut state, BroadcastStep::Finish, 2);
     let mut reopened = state.batches.get(1).unwrap().clone();
     reopened.set_state(BatchState::Paused);
     reopened.total = Some(5);

@@ -1,5 +1,5 @@
 use super::*;
-use crate::history::receive::Check;
+use crate::history::receive::HistoryCheck;
 use crate::history::{Memory, Record, Waiting, id_hash};
 use sojourn_cluster::HistoryPieces;
 use sojourn_proto::stored;
@@ -10,7 +10,7 @@ const DAY: u32 = 20_000;
 
 struct Anything;
 
-impl Check for Anything {
+impl HistoryCheck for Anything {
     fn customer(&self, _: &stored::HistoryCustomer) -> Result<(), String> {
         Ok(())
     }

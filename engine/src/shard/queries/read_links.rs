@@ -1,10 +1,10 @@
 //! Scans a shard's customers, including evicted ones, for their links and conflicts.
 
-use crate::linking::record::State;
+use crate::linking::record::RecordState;
 use crate::shard::customer::{CustomerState, customer_of};
 use crate::shard::read::{ReadError, Replica};
 use crate::shard::scan::{self, Detail};
-use crate::shard::state::Look;
+use crate::shard::state::Lookup;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::identifier::customer_hash;
 use sojourn_journey::signal::Identifier;
@@ -23,10 +23,10 @@ pub fn is_own_key(
     let hash = customer_hash(workspace, identifier);
     let look = replica.state().lock().look(hash)?;
     Ok(match look {
-        Look::Nobody => true,
-        Look::Here(bucket) => customer_of(&bucket, workspace, identifier)
-            .is_none_or(|record| record.linking.state == State::Customer),
-        Look::Evicted { .. } => false,
+        Lookup::Nobody => true,
+        Lookup::Here(bucket) => customer_of(&bucket, workspace, identifier)
+            .is_none_or(|record| record.linking.state == RecordState::Customer),
+        Lookup::Evicted { .. } => false,
     })
 }
 

@@ -117,14 +117,14 @@ impl ShardState {
     }
 
     /// All customers of a hash.
-    pub fn look(&self, hash: u64) -> Result<Look, Unreadable> {
+    pub fn look(&self, hash: u64) -> Result<Lookup, Unreadable> {
         Ok(match self.buckets.get(&hash) {
-            None => Look::Nobody,
-            Some(Slot::Evicted(chain, _)) => Look::Evicted {
+            None => Lookup::Nobody,
+            Some(Slot::Evicted(chain, _)) => Lookup::Evicted {
                 chain: *chain,
                 waiting: self.waiting.evicted_of(hash),
             },
-            Some(slot) => slot.open()?.map_or(Look::Nobody, Look::Here),
+            Some(slot) => slot.open()?.map_or(Lookup::Nobody, Lookup::Here),
         })
     }
 
@@ -132,13 +132,13 @@ impl ShardState {
     ///
     /// # Errors
     /// The customers cannot be read.
-    pub fn open(&mut self, hash: u64) -> Result<Look, Unreadable> {
+    pub fn open(&mut self, hash: u64) -> Result<Lookup, Unreadable> {
         let Some(Slot::Packed(packed)) = self.buckets.get(&hash) else {
             return self.look(hash);
         };
         let opened = self.opened.get(&hash);
         if let Some(opened) = opened.filter(|opened| Arc::ptr_eq(&opened.packed, packed)) {
-            return Ok(Look::Here(opened.bucket.clone()));
+            return Ok(Lookup::Here(opened.bucket.clone()));
         }
         if self.opened.len() >= OPENED_MAX {
             self.opened.clear();
@@ -149,7 +149,7 @@ impl ShardState {
             bucket: bucket.clone(),
         };
         self.opened.insert(hash, opened);
-        Ok(Look::Here(bucket))
+        Ok(Lookup::Here(bucket))
     }
 
     /// A bucket's next due time.
@@ -292,7 +292,7 @@ impl ShardState {
 }
 
 /// The result of looking up a customer hash.
-pub enum Look {
+pub enum Lookup {
     /// No customer has this hash.
     Nobody,
     /// The customers are in memory.
@@ -305,6 +305,9 @@ pub enum Look {
         waiting: Option<Arc<[u8]>>,
     },
 }
+
+#[doc(hidden)] // the name in earlier releases
+pub use Lookup as Look;
 
 /// The result of applying a decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 //! indefinitely.
 
 use crate::history::RunKey;
-use crate::history::receive::Check;
+use crate::history::receive::HistoryCheck;
 use crate::shard::customer::unpack;
 use crate::shard::decision::Decision;
 use prost::Message;
@@ -16,7 +16,7 @@ pub(in crate::shard) struct Checked {
     pub(in crate::shard) shard: u16,
 }
 
-impl Check for Checked {
+impl HistoryCheck for Checked {
     fn customer(&self, customer: &stored::HistoryCustomer) -> Result<(), String> {
         let hash = customer.hash;
         for record in &customer.records {

@@ -10,7 +10,7 @@ use crate::limits;
 use sojourn_engine::actions::email::template::is_layout;
 use sojourn_engine::batch::recipients::Recipients;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::broadcasts::Step;
+use sojourn_engine::catalog::broadcasts::BroadcastStep;
 use sojourn_engine::clock;
 use sojourn_journey::broadcast::{self, NAME_BYTES, Schedule};
 use sojourn_journey::feature::Feature;
@@ -311,7 +311,7 @@ pub(super) async fn pause(
     call: &CallContext,
     request: &v1::ChangeBroadcastRequest,
 ) -> Result<v1::Broadcast, Status> {
-    control(api, call, request, Step::Pause).await
+    control(api, call, request, BroadcastStep::Pause).await
 }
 
 pub(super) async fn cancel(
@@ -319,7 +319,7 @@ pub(super) async fn cancel(
     call: &CallContext,
     request: &v1::ChangeBroadcastRequest,
 ) -> Result<v1::Broadcast, Status> {
-    control(api, call, request, Step::Cancel).await
+    control(api, call, request, BroadcastStep::Cancel).await
 }
 
 pub(super) async fn resume(
@@ -336,14 +336,14 @@ pub(super) async fn resume(
         name: request.name.clone(),
         actor: request.actor.clone(),
     };
-    control(api, call, &change, Step::Resume(request.at_most)).await
+    control(api, call, &change, BroadcastStep::Resume(request.at_most)).await
 }
 
 async fn control(
     api: &BatchesService,
     call: &CallContext,
     request: &v1::ChangeBroadcastRequest,
-    step: Step,
+    step: BroadcastStep,
 ) -> Result<v1::Broadcast, Status> {
     let (space, by) = (workspace(&request.workspace)?, actor(&request.actor)?);
     let take = |state: &CatalogState| match state.broadcasts.get(space, &request.name) {

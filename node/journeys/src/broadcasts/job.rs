@@ -7,7 +7,7 @@ use crate::journeys::figures;
 use crate::limits;
 use sojourn_engine::batch::coordinator::ask_each;
 use sojourn_engine::catalog::CatalogState;
-use sojourn_engine::catalog::broadcasts::{Step, is_due, is_late, schedule};
+use sojourn_engine::catalog::broadcasts::{BroadcastStep, is_due, is_late, schedule};
 use sojourn_engine::clock;
 use sojourn_journey::broadcast::journey_name;
 use sojourn_journey::feature::Feature;
@@ -52,17 +52,17 @@ async fn next_step(
     api: &BatchesService,
     broadcast: &CatalogBroadcast,
     waiting: &mut Waiting,
-) -> Option<Step> {
+) -> Option<BroadcastStep> {
     let now = clock::wall();
     if broadcast.listed.is_none() && is_late(broadcast, Time(broadcast.starts_at), now) {
-        return Some(Step::Drop);
+        return Some(BroadcastStep::Drop);
     }
     if is_due(broadcast, now) {
-        return Some(Step::Start);
+        return Some(BroadcastStep::Start);
     }
     let has_expired = is_late(broadcast, schedule(broadcast).last_due(), now);
     if broadcast.entries.is_none() {
-        return has_expired.then_some(Step::Drop);
+        return has_expired.then_some(BroadcastStep::Drop);
     }
     let (call, journey) = (CallContext::internal(), journey_name(&broadcast.name));
     let counted = figures::exact(api, &call, &broadcast.workspace, &journey).await;
@@ -73,9 +73,9 @@ async fn next_step(
             && has_stalled(waiting, broadcast.batch, count)
             && has_no_emails(api, broadcast).await);
     match is_done {
-        true if progress.was_late => Some(Step::Drop),
-        true => Some(Step::Finish),
-        false => has_expired.then_some(Step::Drop),
+        true if progress.was_late => Some(BroadcastStep::Drop),
+        true => Some(BroadcastStep::Finish),
+        false => has_expired.then_some(BroadcastStep::Drop),
     }
 }
 
@@ -99,7 +99,7 @@ async fn has_no_emails(api: &BatchesService, broadcast: &CatalogBroadcast) -> bo
 }
 
 /// Takes a step, unless the broadcast has changed since it was read.
-async fn take(api: &BatchesService, read: &CatalogBroadcast, step: Step) {
+async fn take(api: &BatchesService, read: &CatalogBroadcast, step: BroadcastStep) {
     let tracked = api.require(Feature::BroadcastChoices).is_ok()
         && api
             .actions
@@ -111,7 +111,7 @@ async fn take(api: &BatchesService, read: &CatalogBroadcast, step: Step) {
             return Ok(None);
         }
         let mut broadcast = read.clone();
-        if matches!(step, Step::Start) {
+        if matches!(step, BroadcastStep::Start) {
             broadcast.tracked = tracked;
         }
         Ok(step

@@ -15,7 +15,9 @@ use crate::limits;
 use crate::membership::shards::Shards;
 use parking_lot::Mutex;
 use prost::Message;
-use sojourn_engine::request::{Back, CustomerKey, Input, Reply, Responder, TakeBack, Undelivered};
+use sojourn_engine::request::{
+    CustomerKey, Input, Reply, Responder, ReturnPath, TakeBack, Undelivered,
+};
 use sojourn_proto::v1;
 use std::collections::{HashMap, HashSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -126,7 +128,7 @@ impl ForwardQueue {
     ) -> Result<(), Undelivered> {
         let number = self.numbers.fetch_add(1, Ordering::Relaxed);
         let to: Weak<ForwardQueue> = Arc::downgrade(self);
-        let back = Back { to, number, until };
+        let back = ReturnPath { to, number, until };
         let responder = responder.returning(Some(back));
         let undelivered = if self.waits_of(customer.hash) {
             let reply = Reply::NotOwner;

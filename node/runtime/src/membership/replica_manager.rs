@@ -14,7 +14,7 @@ use sojourn_engine::actors::active_customers::ActiveCustomers;
 use sojourn_engine::actors::node::Supervisor;
 use sojourn_engine::catalog::{Catalog, ClusterState};
 use sojourn_engine::history::{Keep, Store};
-use sojourn_engine::owner::{Parts, Shard};
+use sojourn_engine::owner::{Shard, ShardParts};
 use sojourn_engine::request::InFlight;
 use sojourn_engine::shard::env::ShardEnv;
 use sojourn_engine::shard::machine::ShardMachine;
@@ -383,7 +383,7 @@ impl ReplicaManager {
         let group = group.map_err(NodeError::Open)?;
         report_rebuild(&group, self.history.mark(number)?.is_some());
         self.history.sound()?;
-        Ok(Shard::new(Parts {
+        Ok(Shard::new(ShardParts {
             machine,
             group,
             customers: Arc::new(ActiveCustomers::new(self.in_flight.clone())),

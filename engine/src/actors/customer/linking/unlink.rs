@@ -6,7 +6,7 @@ use crate::convert::linking::{link_to, merge_from, merge_to, packed_to};
 use crate::convert::value::identifier_from;
 use crate::convert::{Unreadable, need};
 use crate::linking::Answer;
-use crate::linking::record::State;
+use crate::linking::record::RecordState;
 use crate::past::Reading;
 use crate::request::Reply;
 use crate::shard::customer::CustomerState;
@@ -80,7 +80,7 @@ impl AwakeCustomer {
     ) -> Result<Response, Reply> {
         let (_, merge) = merge_from(detach.merge.clone()).map_err(Reply::internal)?;
         match record.linking.state {
-            State::Pointer { revision, .. } if revision == merge => {
+            RecordState::Pointer { revision, .. } if revision == merge => {
                 let step = link_step::Step::Detach(detach.clone());
                 let response = self.take(record, step, &detach.command_id);
                 self.recount(response.map_err(Reply::internal)?, None).await
