@@ -187,7 +187,7 @@ fn values_at_the_limit_are_written_and_read_again() {
 }
 
 #[test]
-fn one_level_more_is_taken_nowhere() {
+fn values_beyond_the_depth_limit_are_refused_everywhere() {
     let journey = journey();
     for value in [lists(VALUE_DEPTH + 1), maps(VALUE_DEPTH + 1), maps(60)] {
         let made = make(&journey, &value);

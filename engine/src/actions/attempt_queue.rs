@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn everybody_goes_in_the_order_of_coming_however_many_they_are() {
+    fn attempts_start_in_arrival_order_however_many_are_queued() {
         let mut queues = AttemptQueues::default();
         let many = (RUNNING + WAITING + 500) as u64;
         let mut begun: VecDeque<u64> = (0..many).filter_map(|n| due(&mut queues, n)).collect();
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_parked_customer_who_owes_nothing_any_more_holds_up_nobody() {
+    fn a_parked_customer_with_nothing_pending_does_not_block_the_queue() {
         let mut queues = AttemptQueues::default();
         let many = (RUNNING + WAITING + 3) as u64;
         let begun: Vec<u64> = (0..many).filter_map(|n| due(&mut queues, n)).collect();

@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn they_do_however_long_the_pauses_are() {
+    fn retries_last_three_days_whatever_the_delays() {
         for (first, max) in [(1, 1), (1_000, 60_000), (0, 600_000), (0, u32::MAX)] {
             let backoff = Backoff::of(&v1::Endpoint {
                 backoff_first_ms: first,
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_that_is_given_means_what_it_always_did() {
+    fn a_configured_number_of_attempts_is_respected() {
         let backoff = Backoff::of(&v1::Endpoint {
             attempts: 8,
             ..v1::Endpoint::default()

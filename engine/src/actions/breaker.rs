@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_asks_for_rest_gets_as_much_as_it_asked_for() {
+    fn a_requested_pause_is_honoured_in_full() {
         let start = Instant::now();
         let after = |seconds| start + Duration::from_secs(seconds);
         let mut breaker = Breaker::default();
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn one_that_is_gone_stays_so_whatever_else_was_under_way() {
+    fn a_disabled_breaker_ignores_late_results() {
         let start = Instant::now();
         let mut breaker = Breaker::default();
         let error = "410 Gone".to_owned();
@@ -380,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bucket_that_rested_has_a_seconds_worth_and_no_more() {
+    fn an_idle_bucket_holds_at_most_one_second_of_tokens() {
         let start = Instant::now();
         let mut bucket = Bucket::default();
         for _ in 0..2 {

@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn at_once_goes_first_and_in_the_order_of_coming() {
+    fn immediate_work_comes_first_in_arrival_order() {
         let mut due = DueQueue::default();
         due.note(5, Some(Time(10)));
         due.note(4, Some(Time(20)));
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_noted_again_has_the_place_of_its_new_time() {
+    fn a_new_due_time_replaces_the_old_one() {
         let mut due = DueQueue::default();
         for hash in [1, 2, 3] {
             due.note(hash, Some(AT_ONCE));

@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_each_address_is_and_whether_it_may_be_sent_to() {
+    fn addresses_are_classified_and_allowed_or_refused() {
         for (address, expected, allowed) in [
             ("93.184.215.14", None, true),
             ("2606:4700::6810:84e5", None, true),

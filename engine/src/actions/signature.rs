@@ -194,7 +194,7 @@ mod tests {
     use super::{is_hmac, is_signed, keys, sign};
 
     #[test]
-    fn what_is_signed_is_known_and_nothing_else() {
+    fn only_valid_signatures_are_accepted() {
         let secret = format!("whsec_{ENCODED}");
         let signed = sign(&secret, "a", 5, b"{}").expect("a signature");
         let is =
@@ -274,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn a_signature_is_that_of_the_standard() {
+    fn the_signature_matches_the_specification() {
         assert_eq!(signed(&format!("whsec_{ENCODED}\n")), [RIGHT]);
     }
 
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn two_secrets_sign_both_while_one_follows_the_other() {
+    fn both_secrets_sign_during_a_rotation() {
         let both = signed(&format!("whsec_c2VjcmV0\nwhsec_{ENCODED}\n"));
         assert_eq!((both.len(), both[1].as_str()), (2, RIGHT));
         assert_eq!(signed(&format!("old! whsec_{ENCODED}")).len(), 2);
@@ -313,7 +313,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_sign_is_refused_and_not_shown() {
+    fn an_invalid_secret_is_refused_without_being_quoted() {
         for (secret, word) in [
             ("", "empty"),
             (" \n", "empty"),

@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_says_something_of_the_action_and_of_the_endpoint() {
+    fn a_response_decides_the_retry_and_the_endpoints_health() {
         let minute = Duration::from_secs(60);
         let of = |status| answered("http://localhost/", status, "", minute);
         let rests = |seen: &EndpointHealth| match seen {

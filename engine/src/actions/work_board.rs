@@ -406,7 +406,7 @@ mod tests {
     }
 
     #[test]
-    fn a_call_has_one_worker_until_its_time_is_over() {
+    fn a_call_has_one_worker_until_its_lease_expires() {
         let board = WorkBoard::default();
         for who in 1..=3 {
             assert!(sync(&board, who, Some(1)));

@@ -278,7 +278,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_layout_that_was_made_from_something_older_does_not_count() {
+    fn a_layout_based_on_stale_state_is_rejected() {
         let layout = |version, node| stored::Layout {
             version,
             shards: vec![stored::ShardVoters { voters: vec![node] }],

@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_finds_its_hook_until_it_is_renewed_and_the_old_time_is_over() {
+    fn a_replaced_token_works_until_its_grace_period_ends() {
         let first = hooks(0, 0);
         let pay = first.get("default", "pay").expect("a hook");
         let token = first.token(pay, 0);

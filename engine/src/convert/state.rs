@@ -470,7 +470,7 @@ mod tests {
     use sojourn_journey::evolve::evolve;
 
     #[test]
-    fn what_is_owed_again_and_what_failed_is_read_as_it_was_written() {
+    fn retried_and_failed_actions_survive_storage() {
         let customer = Identifier::new("id", "ann").expect("an identifier");
         let by = || By {
             actor: "ann".into(),

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_piece_has_these_bytes_for_ever() {
+    fn the_encoding_of_a_piece_is_stable() {
         let mut packing = Packing::new(3, 200, 400);
         items().into_iter().for_each(|item| packing.push(item));
         let bytes = packing.next().expect("a piece");
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_piece_is_refused_with_the_reason() {
+    fn a_malformed_piece_is_refused_with_a_reason() {
         let mut packing = Packing::new(3, 200, 400);
         items().into_iter().for_each(|item| packing.push(item));
         let whole = packing.next().expect("a piece");

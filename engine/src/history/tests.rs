@@ -171,7 +171,7 @@ fn damage_in_any_file_is_named_or_does_no_harm() {
 }
 
 #[test]
-fn only_a_creation_that_did_not_end_is_begun_again() {
+fn only_an_interrupted_creation_is_restarted() {
     let folder = tempfile::tempdir().expect("a folder");
     let dir = folder.path().join("history");
     std::fs::create_dir_all(dir.join("keyspaces/0")).expect("makes");

@@ -79,7 +79,7 @@ fn indexes(store: &Store) -> Vec<u64> {
 }
 
 #[test]
-fn a_forgetting_that_was_broken_off_is_ended_by_the_next_call() {
+fn the_next_call_finishes_an_interrupted_deletion() {
     let giver = tempfile::tempdir().expect("a folder");
     let giver = open(giver.path());
     checkpoint(&giver, SHARD, 1..=20);
@@ -131,7 +131,7 @@ fn a_forgetting_that_was_broken_off_is_ended_by_the_next_call() {
 
 /// Values of one customer must not overlap, or a record would be looked for in the wrong one.
 #[test]
-fn what_is_ahead_goes_before_others_write_there() {
+fn history_beyond_the_mark_is_cleared_before_the_next_write() {
     let dir = tempfile::tempdir().expect("a folder");
     let (first, second) = (dir.path().join("first"), dir.path().join("second"));
     let (first, second) = (open(&first), open(&second));

@@ -52,7 +52,7 @@ fn joined(source: &mut TestShard, joins: &TestReplica) {
 }
 
 #[test]
-fn one_who_joins_has_everything() {
+fn a_new_replica_receives_everything() {
     let mut source = TestShard::new();
     source.shop.padding = 4_000;
     source.usual();
@@ -80,7 +80,7 @@ fn one_who_joins_has_everything() {
 }
 
 #[test]
-fn one_who_was_away_gets_the_rest_only() {
+fn a_lagging_replica_receives_only_what_it_lacks() {
     let mut source = TestShard::new();
     source.shop.padding = 2_000;
     source.usual();
@@ -170,7 +170,7 @@ fn history_may_be_ahead_of_the_state() {
 }
 
 #[test]
-fn what_was_taken_by_half_does_no_harm_when_the_log_comes_instead() {
+fn a_partial_transfer_does_not_affect_catching_up_from_the_log() {
     let mut source = TestShard::new();
     source.shop.padding = 6_000;
     source.usual();
@@ -227,7 +227,7 @@ fn what_was_taken_by_half_does_no_harm_when_the_log_comes_instead() {
 }
 
 #[test]
-fn what_was_taken_by_half_is_replaced_by_another_one_s() {
+fn a_partial_transfer_is_replaced_by_another_senders() {
     let mut source = TestShard::new();
     source.shop.padding = 6_000;
     // The two senders checkpoint at different positions, so their pieces have different boundaries.
@@ -258,7 +258,7 @@ fn what_was_taken_by_half_is_replaced_by_another_one_s() {
 }
 
 #[test]
-fn a_checkpoint_of_one_s_own_may_come_before_the_snapshot() {
+fn a_local_checkpoint_may_precede_the_snapshot() {
     let mut source = TestShard::new();
     source.usual();
     let back = TestReplica::new();
@@ -280,7 +280,7 @@ fn a_checkpoint_of_one_s_own_may_come_before_the_snapshot() {
 }
 
 #[test]
-fn what_was_taken_serves_to_rebuild() {
+fn state_can_be_rebuilt_from_received_history() {
     let mut source = TestShard::new();
     source.usual();
     let snapshot = source.first.checkpoint();
@@ -321,7 +321,7 @@ fn a_snapshot_without_its_history_is_refused_and_changes_nothing() {
 }
 
 #[test]
-fn while_a_state_comes_the_one_before_is_read() {
+fn reads_use_the_old_state_while_a_snapshot_is_installed() {
     let mut source = TestShard::new();
     source.usual();
     let back = TestReplica::new();

@@ -51,7 +51,7 @@ fn customers(piece: &HistoryPiece, mut f: impl FnMut(&mut stored::HistoryCustome
 }
 
 #[test]
-fn what_is_no_history_of_this_shard_is_refused_and_nothing_counts() {
+fn invalid_history_is_refused_without_effect() {
     let mut source = TestShard::new();
     source.usual();
     let snapshot = source.first.checkpoint();
@@ -200,7 +200,7 @@ fn what_is_no_history_of_this_shard_is_refused_and_nothing_counts() {
 }
 
 #[test]
-fn pieces_come_in_order_and_all_of_them() {
+fn a_transfer_needs_every_piece_in_order() {
     let mut source = TestShard::new();
     source.shop.padding = 9_000;
     source.usual();
@@ -239,7 +239,7 @@ fn pieces_come_in_order_and_all_of_them() {
 }
 
 #[test]
-fn what_one_does_not_have_one_does_not_give() {
+fn a_replica_refuses_to_send_history_that_it_lacks() {
     let mut source = TestShard::new();
     source.usual();
     let none = source.first.machine.history_after(None, position(3));
@@ -258,7 +258,7 @@ fn what_one_does_not_have_one_does_not_give() {
 
 /// Receipts from expired days are dropped, and those from future days are filed under tomorrow.
 #[test]
-fn receipts_of_days_that_are_over_are_not_taken() {
+fn expired_receipts_are_not_stored() {
     let mut source = TestShard::new();
     source.usual();
     let snapshot = source.first.checkpoint();
@@ -293,7 +293,7 @@ fn receipts_of_days_that_are_over_are_not_taken() {
 
 /// A transfer is a consistent snapshot, although the sender keeps applying entries.
 #[test]
-fn what_is_given_is_of_the_moment_when_it_began() {
+fn a_transfer_is_a_snapshot_from_its_start() {
     let mut source = TestShard::new();
     source.shop.padding = 6_000;
     source.usual();

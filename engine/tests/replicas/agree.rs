@@ -93,7 +93,7 @@ fn packed(state: &ShardState, hash: u64) -> Bytes {
 }
 
 #[test]
-fn who_is_away_comes_back_as_they_left_and_only_so() {
+fn an_evicted_customer_is_reloaded_only_with_the_same_state() {
     let mut both = Both::default();
     let mut owner = Owner::new(1);
     both.take(&owner.decide(WAY[0]));

@@ -172,7 +172,7 @@ fn held_and_resumed() -> (EventKind, EventKind) {
 }
 
 #[test]
-fn a_packed_customer_tells_when_something_is_due_and_since_when_nothing_can_be() {
+fn a_packed_header_has_the_due_time_or_the_idle_time() {
     let mut owner = Owner::new(1);
     owner.decide(WAY[0]);
     let mut quiet = owner.state.clone().expect("it has begun");
@@ -254,7 +254,7 @@ fn a_packed_customer_tells_when_something_is_due_and_since_when_nothing_can_be()
 }
 
 #[test]
-fn a_signal_that_waited_and_then_moved_nothing_is_listed_as_what_it_was() {
+fn a_released_signal_that_moves_nothing_is_listed_under_its_own_id() {
     let mut both = Both::default();
     let mut owner = Owner::new(1);
     both.take(&owner.decide(WAY[0]));

@@ -414,7 +414,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wrong_relay_is_named() {
+    fn an_invalid_relay_setting_is_reported() {
         let config = |relay: &str| RelayConfig {
             relay: relay.into(),
             from: "Shop <shop@example.org>".into(),

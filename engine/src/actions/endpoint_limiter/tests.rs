@@ -49,7 +49,7 @@ async fn the_order_is_that_of_the_queue_whichever_is_polled_first() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn no_more_are_under_way_than_the_concurrency() {
+async fn the_concurrency_limit_is_respected() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let first = turn(limiter.enqueue(Normal), &endpoint(1))
         .await
@@ -116,7 +116,7 @@ async fn an_aborted_trial_leaves_the_trial_to_the_next() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_that_leaves_the_line_lets_the_next_go() {
+async fn dropping_a_ticket_unblocks_the_next() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let running = turn(limiter.enqueue(Normal), &endpoint(1))
         .await
@@ -131,7 +131,7 @@ async fn one_that_leaves_the_line_lets_the_next_go() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_changed_endpoint_closes_its_breaker_and_is_gone_to_at_once() {
+async fn a_changed_endpoint_closes_its_breaker_and_is_used_at_once() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let old = endpoint(8);
     let under_way = turn(limiter.enqueue(Normal), &old).await.expect("a turn");
@@ -174,7 +174,7 @@ async fn a_changed_endpoint_closes_its_breaker_and_is_gone_to_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_that_is_gone_gets_nothing_until_it_is_put_again_as_it_was() {
+async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let first = turn(limiter.enqueue(Normal), &endpoint(8))
         .await

@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_synced_is_lost_from_some_batch_on() -> Result<()> {
+    fn a_crash_loses_the_latest_unsynced_batches() -> Result<()> {
         for (kept, left) in [(0, "a"), (1, "ab"), (2, "abc")] {
             let memory: Arc<Memory> = Arc::default();
             let db = Db::Memory(memory.clone());
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_and_prefixes_are_those_of_the_keys() -> Result<()> {
+    fn ranges_and_prefixes_select_the_right_keys() -> Result<()> {
         let db = Db::Memory(Arc::default());
         for key in ["a", "ba", "bb", "c"] {
             write(&db, key)?;

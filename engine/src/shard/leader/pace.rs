@@ -55,7 +55,7 @@ mod tests {
     use crate::request::Permit;
 
     #[test]
-    fn a_slow_group_is_given_less_and_a_quick_one_more_again() {
+    fn slow_commits_lower_the_limit_and_fast_ones_raise_it() {
         let in_flight: Arc<InFlight> = Arc::default();
         let mut pace = Pace::new(in_flight.clone());
         for _ in 0..100 {

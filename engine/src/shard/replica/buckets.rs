@@ -112,7 +112,7 @@ mod tests {
     use rand::{RngExt, SeedableRng};
 
     #[test]
-    fn it_answers_as_a_tree_does_whenever_it_is_compacted() {
+    fn the_map_agrees_with_a_btree_across_compactions() {
         let mut rng = rand::rngs::StdRng::seed_from_u64(1);
         let seen = |(hash, slot): (&u64, &Slot)| (*hash, slot.bytes());
         for _ in 0..20 {
