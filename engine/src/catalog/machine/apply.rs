@@ -1,5 +1,6 @@
 //! Applies each kind of change to the catalog's state. Only those that decisions depend on advance its position.
 
+use self::Position::{Advance, Keep};
 use super::CatalogState;
 use crate::backup::consent::expire_signals;
 use crate::catalog::revised::{Save, Texts};
@@ -7,6 +8,12 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::time::Time;
 use sojourn_proto::stored::{self, catalog_change::Change};
 use std::sync::Arc;
+
+/// Whether decisions depend on a change, so that it advances the catalog's position.
+enum Position {
+    Advance,
+    Keep,
+}
 
 impl CatalogState {
     /// Applies a change. If it conflicts with an earlier one, changes nothing and returns the reason.
@@ -16,308 +23,435 @@ impl CatalogState {
         change: stored::CatalogChange,
     ) -> Option<String> {
         let edits = self.edits(&change);
-        let conflict = self.apply(index, change);
+        let conflict = self.apply(index, change).err();
         if conflict.is_none() {
             self.note_edits(edits);
         }
         conflict
     }
 
-    fn apply(&mut self, index: u64, change: stored::CatalogChange) -> Option<String> {
+    fn apply(&mut self, index: u64, change: stored::CatalogChange) -> Result<(), String> {
         let (at, actor) = (change.at, change.actor);
         self.entry_caps.expire(Time(at));
-        match change.change {
+        let position = match change.change {
+            Some(change) => self.dispatch(index, at, actor, change)?,
             // The replica has already stopped if this version does not know the change.
-            None => {}
-            // Only the first one counts.
-            Some(Change::Bootstrap(b)) => {
-                let first = self.bootstrap.is_none();
-                if first {
-                    self.cluster.bootstrap(index, &b);
-                }
-                self.bootstrap.get_or_insert(b);
+            None => Advance,
+        };
+        if matches!(position, Advance) {
+            self.position = index;
+        }
+        Ok(())
+    }
+
+    fn dispatch(
+        &mut self,
+        index: u64,
+        at: i64,
+        actor: String,
+        change: Change,
+    ) -> Result<Position, String> {
+        Ok(match change {
+            Change::Bootstrap(c) => self.apply_bootstrap(index, c),
+            Change::AddNode(c) => self.cluster.add(index, at, c).map(|_| Keep)?,
+            Change::UpdateNode(c) => self.update_node(index, c)?,
+            Change::BeginChange(c) => self.cluster.begin(index, at, c).map(|_| Keep)?,
+            Change::ChangeProgress(c) => self.cluster.progress(index, at, c).map(|_| Keep)?,
+            Change::AuditOnly(_) => Keep,
+            Change::Backup(c) => self.record_backup(index, at, c),
+            Change::BeginRestored(_) => self.resume_after_restore(index, at),
+            Change::Level(c) => self.raise_level(index, at, c),
+            Change::Access(c) => self.change_access(index, c),
+            Change::Alerts(c) => self.alerts.change(index, c).map(|_| Keep)?,
+            Change::Erasure(c) => self.change_erasures(c),
+            Change::Suppressions(c) => self.change_suppressions(at, c),
+            Change::ReserveEntry(c) => self.reserve_entry(c)?,
+            Change::ReserveEntries(c) => self.reserve_entries(c),
+            Change::Draft(c) => self
+                .drafts
+                .change(index, at, actor, c.into())
+                .map(|_| Keep)?,
+            Change::PathsDraft(c) => self
+                .paths_drafts
+                .change(index, at, actor, c.into())
+                .map(|_| Keep)?,
+            Change::DashboardSchedule(c) => self
+                .dashboard_schedules
+                .change(index, at, actor, c.into())
+                .map(|_| Keep)?,
+            Change::Picture(c) => self
+                .pictures
+                .change(index, at, actor, c.into())
+                .map(|_| Keep)?,
+            Change::ContactPolicy(c) => self
+                .contact_policies
+                .change(index, at, actor, c.into())
+                .map(|_| Keep)?,
+            Change::Integration(c) => self
+                .integrations
+                .change(index, at, actor, c.into())
+                .map(|_| Keep)?,
+            Change::Audience(c) => self
+                .audiences
+                .change(index, at, actor, c.into())
+                .map(|_| Advance)?,
+            Change::Dashboard(c) => self.change_dashboard(index, at, actor, c)?,
+            Change::DashboardTypes(c) => self.set_dashboard_types(c),
+            Change::Template(c) => self.change_template(index, at, actor, c)?,
+            Change::Applied(c) => {
+                self.record_applied(c);
+                Keep
             }
-            Some(Change::AddNode(node)) => return self.cluster.add(index, at, node).err(),
-            Some(Change::UpdateNode(node)) => {
-                let shards = self.bootstrap.as_ref().map_or(1, |b| b.shards);
-                return self.cluster.update(index, node, shards).err();
+            Change::EmailSettings(c) => self.change_email_settings(at, actor, c),
+            Change::View(c) => self.change_view(index, at, actor, c)?,
+            Change::Titles(c) => {
+                self.titles.change(c);
+                Keep
             }
-            Some(Change::BeginChange(begin)) => return self.cluster.begin(index, at, begin).err(),
-            Some(Change::ChangeProgress(progress)) => {
-                return self.cluster.progress(index, at, progress).err();
+            Change::PrivacySetting(c) => self.change_privacy_setting(index, at, actor, c)?,
+            Change::Hook(c) => self.change_hook(c),
+            Change::HookData(c) => self.change_hook_data(at, c),
+            Change::Secret(c) => {
+                self.secrets.change(at, actor, c);
+                Keep
             }
-            Some(Change::AuditOnly(_)) => return None,
-            Some(Change::Backup(backup)) => {
-                if Feature::Erasure.is_available_at(self.cluster.level) {
-                    self.erasures.backed_up(&backup);
-                }
-                if let Some(restored) = &mut self.restored_consent {
-                    expire_signals(restored, Time(at));
-                }
-                self.cluster.last_backup = Some(backup);
-                self.cluster.position = index;
-                return None;
+            Change::Key(c) => self.set_key_once(c),
+            Change::Paths(c) => self.paths.change(at, actor, c).map(|_| Advance)?,
+            Change::Publish(c) => self.publish(index, at, actor, c).map(|_| Advance)?,
+            Change::State(c) => {
+                self.set_journey_state(index, at, c);
+                Advance
             }
-            Some(Change::BeginRestored(_)) => {
-                if let Some(restored) = &mut self.cluster.restored {
-                    restored.suspended = false;
-                }
-                self.repeats = Vec::new();
-                // A restore can raise the level offline.
-                self.adopt_corrections(index, at);
-                if Feature::Audiences.is_available_at(self.cluster.level) {
-                    let position = index;
-                    self.resumed = Some(stored::Resumed {
-                        position,
-                        at,
-                        released_at: None,
-                    });
-                }
-                self.cluster.position = index;
+            Change::Workspace(c) => self.change_workspace(c),
+            Change::Sending(c) => self.change_sending(index, at, actor, c)?,
+            Change::Batch(c) => self.put_batch(c),
+            Change::Broadcast(c) => {
+                self.change_broadcast(c);
+                Advance
             }
-            Some(Change::Level(level)) => {
-                // Lower levels keep no list of backup locations, so it starts with the only one that is known.
-                if !Feature::Erasure.is_available_at(self.cluster.level)
-                    && Feature::Erasure.is_available_at(level)
-                    && let Some(backup) = &self.cluster.last_backup
-                {
-                    self.erasures.backed_up(backup);
-                }
-                self.cluster.level = self.cluster.level.max(level);
-                self.adopt_corrections(index, at);
-                self.cluster.position = index;
-                return None;
-            }
-            Some(Change::Access(change)) => {
-                Arc::make_mut(&mut self.access).apply(index, change);
-                return None;
-            }
-            Some(Change::Alerts(change)) => return self.alerts.change(index, change).err(),
-            Some(Change::Erasure(change)) => {
-                let erasures = change.request.iter().chain(&change.updates);
-                let is_unswept =
-                    |id: &str| self.erasures.get(id).is_none_or(|old| old.erased_at == 0);
-                let unswept: Vec<_> = erasures.filter(|e| is_unswept(&e.id)).collect();
-                self.hook_data.erase(&unswept, self.cluster.level);
-                self.suppression_feed.erase(&unswept);
-                self.erasures.change(change, &mut self.suppressions);
-                return None;
-            }
-            Some(Change::Suppressions(change)) => {
-                self.suppression_feed
-                    .note(&self.event_streams, &self.suppressions, &change, at);
-                self.suppressions.change(change);
-                return None;
-            }
-            Some(Change::ReserveEntry(reservation)) => {
-                let granted = self.entry_caps.reserve(reservation);
-                return (!granted).then(|| "no place is left".to_owned());
-            }
-            Some(Change::ReserveEntries(batch)) => {
-                for reservation in batch.reservations {
-                    self.entry_caps.reserve(reservation);
-                }
-                return None;
-            }
-            Some(Change::Draft(text)) => {
-                return self.drafts.change(index, at, actor, text.into()).err();
-            }
-            Some(Change::PathsDraft(text)) => {
-                let changed = self.paths_drafts.change(index, at, actor, text.into());
-                return changed.err();
-            }
-            Some(Change::Dashboard(text)) => {
-                let key = (text.workspace.clone(), text.journey.clone());
-                let is_deletion = text.save.is_none();
-                let types = |all: &Texts| {
-                    all.get(&key.0, &key.1)
-                        .map(|saved| saved.signal_types.clone())
-                        .unwrap_or_default()
-                };
-                let recorded = types(&self.dashboards);
-                let changed = self.dashboards.change(index, at, actor, text.into());
-                if is_deletion && changed.is_ok() {
-                    self.dashboard_schedules.remove(&key);
-                }
-                // Decisions depend only on the signal types that it has recorded.
-                if types(&self.dashboards) == recorded {
-                    return changed.err();
-                }
-            }
-            Some(Change::DashboardTypes(new)) => {
-                let old = self.dashboards.get(&new.workspace, &new.journey)?;
-                let mut saved = (old.revision == new.revision).then(|| (**old).clone())?;
-                saved.signal_types = new.signal_types;
-                self.dashboards.put(saved);
-            }
-            Some(Change::DashboardSchedule(text)) => {
-                let schedules = &mut self.dashboard_schedules;
-                return schedules.change(index, at, actor, text.into()).err();
-            }
-            Some(Change::Template(text)) => {
-                let save = self.templates.with_history(text);
-                return self.templates.change(index, at, actor, save).err();
-            }
-            Some(Change::Applied(change)) => {
-                self.record_applied(change);
-                return None;
-            }
-            Some(Change::Picture(picture)) => {
-                return self.pictures.change(index, at, actor, picture.into()).err();
-            }
-            Some(Change::EmailSettings(change)) => {
-                self.email_settings = change.settings;
-                if let Some(password) = change.password {
-                    self.secrets.change(at, actor, password);
-                }
-                return None;
-            }
-            Some(Change::View(view)) => {
-                let save = Save {
-                    key: (view.workspace, view.name),
-                    expected: view.expected,
-                    save: view.save,
-                };
-                return self.views.change(index, at, actor, save).err();
-            }
-            Some(Change::Titles(titles)) => {
-                self.titles.change(titles);
-                return None;
-            }
-            Some(Change::ContactPolicy(text)) => {
-                let changed = self.contact_policies.change(index, at, actor, text.into());
-                return changed.err();
-            }
-            Some(Change::PrivacySetting(text)) => {
-                let affects_decisions = text.journey == crate::catalog::retention::HISTORY;
-                let changed = self.privacy_settings.change(index, at, actor, text.into());
-                if changed.is_err() || !affects_decisions {
-                    return changed.err();
-                }
-            }
-            Some(Change::Integration(text)) => {
-                let changed = self.integrations.change(index, at, actor, text.into());
-                return changed.err();
-            }
-            Some(Change::Audience(text)) => {
-                if let Err(conflict) = self.audiences.change(index, at, actor, text.into()) {
-                    return Some(conflict);
-                }
-            }
-            Some(Change::Hook(hook)) => {
-                if hook.save.is_none() {
-                    self.hook_data.remove(&hook.workspace, &hook.name);
-                }
-                self.hooks.change(hook);
-                return None;
-            }
-            Some(Change::HookData(changes)) => {
-                let (hooks, erasures) = (&self.hooks, &self.erasures);
-                self.hook_data.change(changes, at, hooks, erasures);
-                return None;
-            }
-            Some(Change::Secret(change)) => {
-                self.secrets.change(at, actor, change);
-                return None;
-            }
-            Some(Change::Key(key)) => {
-                if self.hooks.key.is_empty() {
-                    self.hooks.key = key.into();
-                }
-                return None;
-            }
-            Some(Change::Paths(paths)) => {
-                if let Err(conflict) = self.paths.change(at, actor, paths) {
-                    return Some(conflict);
-                }
-            }
-            Some(Change::Publish(version)) => {
-                if let Err(conflict) = self.publish(index, at, actor, version) {
-                    return Some(conflict);
-                }
-            }
-            Some(Change::State(state)) => self.set_journey_state(index, at, state),
-            Some(Change::Workspace(change)) => {
-                if let Some(workspace) = &change.workspace {
-                    self.batches.follow(workspace);
-                    self.broadcasts.follow_workspace(workspace);
-                    if change.kind() == stored::workspace_change::Kind::Erased {
-                        self.sending.remove(&workspace.name);
-                        for stream in self.event_streams.of(&workspace.name) {
-                            self.suppression_feed.remove_while(
-                                &workspace.name,
-                                &stream.name,
-                                |_| true,
-                            );
-                        }
-                        self.event_streams.remove_workspace(&workspace.name);
-                        self.secrets.remove_workspace(&workspace.name);
-                        self.pictures.remove_workspace(&workspace.name);
-                        self.applied.remove_workspace(&workspace.name);
-                    }
-                }
-                self.workspaces.change(change);
-            }
-            Some(Change::Sending(change)) => {
-                let was_held = self.sending.holds_timers();
-                if let Err(conflict) = self.sending.change(index, at, actor, change) {
-                    return Some(conflict);
-                }
-                if was_held
-                    && !self.sending.holds_timers()
-                    && let Some(resumed) = &mut self.resumed
-                {
-                    resumed.released_at = Some(at);
-                }
-            }
-            Some(Change::Batch(batch)) => {
-                self.broadcasts.follow_batch(&batch);
-                self.batches.put(batch);
-            }
-            Some(Change::Broadcast(change)) => self.change_broadcast(change),
-            Some(Change::EventStream(change)) => {
-                let deleted = change
-                    .save
-                    .is_none()
-                    .then(|| (change.workspace.clone(), change.name.clone()));
-                if let Err(conflict) = self.event_streams.change(index, at, actor, change.into()) {
-                    return Some(conflict);
-                }
-                if let Some((workspace, name)) = deleted {
+            Change::EventStream(c) => self.change_event_stream(index, at, actor, c)?,
+            Change::EventStreamAdvance(c) => self.advance_event_stream(at, c),
+            Change::QuotaUsage(c) => self.record_usage(c),
+            Change::Identity(c) => self.put_identity(at, actor, c),
+            Change::PutEndpoint(c) => self.put_endpoint(c),
+            Change::DeleteEndpoint(c) => self.delete_endpoint(c),
+        })
+    }
+
+    /// Only the first bootstrap takes effect.
+    fn apply_bootstrap(&mut self, index: u64, b: stored::Bootstrap) -> Position {
+        let first = self.bootstrap.is_none();
+        if first {
+            self.cluster.bootstrap(index, &b);
+        }
+        self.bootstrap.get_or_insert(b);
+        Advance
+    }
+
+    fn update_node(&mut self, index: u64, node: stored::CatalogNode) -> Result<Position, String> {
+        let shards = self.bootstrap.as_ref().map_or(1, |b| b.shards);
+        self.cluster.update(index, node, shards)?;
+        Ok(Keep)
+    }
+
+    fn record_backup(
+        &mut self,
+        index: u64,
+        at: i64,
+        backup: sojourn_proto::v1::BackupInfo,
+    ) -> Position {
+        if Feature::Erasure.is_available_at(self.cluster.level) {
+            self.erasures.backed_up(&backup);
+        }
+        if let Some(restored) = &mut self.restored_consent {
+            expire_signals(restored, Time(at));
+        }
+        self.cluster.last_backup = Some(backup);
+        self.cluster.position = index;
+        Keep
+    }
+
+    fn resume_after_restore(&mut self, index: u64, at: i64) -> Position {
+        if let Some(restored) = &mut self.cluster.restored {
+            restored.suspended = false;
+        }
+        self.repeats = Vec::new();
+        // A restore can raise the level offline.
+        self.adopt_corrections(index, at);
+        if Feature::Audiences.is_available_at(self.cluster.level) {
+            let position = index;
+            self.resumed = Some(stored::Resumed {
+                position,
+                at,
+                released_at: None,
+            });
+        }
+        self.cluster.position = index;
+        Advance
+    }
+
+    fn raise_level(&mut self, index: u64, at: i64, level: u32) -> Position {
+        // Lower levels keep no list of backup locations, so it starts with the only one that is known.
+        if !Feature::Erasure.is_available_at(self.cluster.level)
+            && Feature::Erasure.is_available_at(level)
+            && let Some(backup) = &self.cluster.last_backup
+        {
+            self.erasures.backed_up(backup);
+        }
+        self.cluster.level = self.cluster.level.max(level);
+        self.adopt_corrections(index, at);
+        self.cluster.position = index;
+        Keep
+    }
+
+    fn change_access(&mut self, index: u64, change: stored::AccessChange) -> Position {
+        Arc::make_mut(&mut self.access).apply(index, change);
+        Keep
+    }
+
+    fn change_erasures(&mut self, change: stored::ErasureChange) -> Position {
+        let erasures = change.request.iter().chain(&change.updates);
+        let is_unswept = |id: &str| self.erasures.get(id).is_none_or(|old| old.erased_at == 0);
+        let unswept: Vec<_> = erasures.filter(|e| is_unswept(&e.id)).collect();
+        self.hook_data.erase(&unswept, self.cluster.level);
+        self.suppression_feed.erase(&unswept);
+        self.erasures.change(change, &mut self.suppressions);
+        Keep
+    }
+
+    fn change_suppressions(&mut self, at: i64, change: stored::SuppressionChange) -> Position {
+        self.suppression_feed
+            .note(&self.event_streams, &self.suppressions, &change, at);
+        self.suppressions.change(change);
+        Keep
+    }
+
+    fn reserve_entry(&mut self, reservation: stored::EntryReservation) -> Result<Position, String> {
+        if !self.entry_caps.reserve(reservation) {
+            return Err("no place is left".to_owned());
+        }
+        Ok(Keep)
+    }
+
+    fn reserve_entries(&mut self, batch: stored::EntryReservations) -> Position {
+        for reservation in batch.reservations {
+            self.entry_caps.reserve(reservation);
+        }
+        Keep
+    }
+
+    fn change_dashboard(
+        &mut self,
+        index: u64,
+        at: i64,
+        actor: String,
+        text: stored::DraftChange,
+    ) -> Result<Position, String> {
+        let key = (text.workspace.clone(), text.journey.clone());
+        let is_deletion = text.save.is_none();
+        let types = |all: &Texts| {
+            all.get(&key.0, &key.1)
+                .map(|saved| saved.signal_types.clone())
+                .unwrap_or_default()
+        };
+        let recorded = types(&self.dashboards);
+        self.dashboards.change(index, at, actor, text.into())?;
+        if is_deletion {
+            self.dashboard_schedules.remove(&key);
+        }
+        // Decisions depend only on which signal types the dashboard needs recorded.
+        let is_same = types(&self.dashboards) == recorded;
+        Ok(if is_same { Keep } else { Advance })
+    }
+
+    /// Does nothing if the dashboard has since been saved or deleted.
+    fn set_dashboard_types(&mut self, new: stored::CatalogDraft) -> Position {
+        let old = self.dashboards.get(&new.workspace, &new.journey);
+        let Some(old) = old.filter(|old| old.revision == new.revision) else {
+            return Keep;
+        };
+        let mut saved = (**old).clone();
+        saved.signal_types = new.signal_types;
+        self.dashboards.put(saved);
+        Advance
+    }
+
+    fn change_template(
+        &mut self,
+        index: u64,
+        at: i64,
+        actor: String,
+        text: stored::DraftChange,
+    ) -> Result<Position, String> {
+        let save = self.templates.with_history(text);
+        self.templates.change(index, at, actor, save)?;
+        Ok(Keep)
+    }
+
+    fn change_email_settings(
+        &mut self,
+        at: i64,
+        actor: String,
+        change: stored::EmailSettingsChange,
+    ) -> Position {
+        self.email_settings = change.settings;
+        if let Some(password) = change.password {
+            self.secrets.change(at, actor, password);
+        }
+        Keep
+    }
+
+    fn change_view(
+        &mut self,
+        index: u64,
+        at: i64,
+        actor: String,
+        view: stored::ViewChange,
+    ) -> Result<Position, String> {
+        let save = Save {
+            key: (view.workspace, view.name),
+            expected: view.expected,
+            save: view.save,
+        };
+        self.views.change(index, at, actor, save)?;
+        Ok(Keep)
+    }
+
+    fn change_privacy_setting(
+        &mut self,
+        index: u64,
+        at: i64,
+        actor: String,
+        text: stored::DraftChange,
+    ) -> Result<Position, String> {
+        let affects_decisions = text.journey == crate::catalog::retention::HISTORY;
+        self.privacy_settings
+            .change(index, at, actor, text.into())?;
+        Ok(if affects_decisions { Advance } else { Keep })
+    }
+
+    fn change_hook(&mut self, hook: stored::HookChange) -> Position {
+        if hook.save.is_none() {
+            self.hook_data.remove(&hook.workspace, &hook.name);
+        }
+        self.hooks.change(hook);
+        Keep
+    }
+
+    fn change_hook_data(&mut self, at: i64, changes: stored::HookDataChanges) -> Position {
+        let (hooks, erasures) = (&self.hooks, &self.erasures);
+        self.hook_data.change(changes, at, hooks, erasures);
+        Keep
+    }
+
+    fn set_key_once(&mut self, key: bytes::Bytes) -> Position {
+        if self.hooks.key.is_empty() {
+            self.hooks.key = key.into();
+        }
+        Keep
+    }
+
+    fn change_workspace(&mut self, change: stored::WorkspaceChange) -> Position {
+        if let Some(workspace) = &change.workspace {
+            self.batches.follow(workspace);
+            self.broadcasts.follow_workspace(workspace);
+            if change.kind() == stored::workspace_change::Kind::Erased {
+                self.sending.remove(&workspace.name);
+                for stream in self.event_streams.of(&workspace.name) {
                     self.suppression_feed
-                        .remove_while(&workspace, &name, |_| true);
+                        .remove_while(&workspace.name, &stream.name, |_| true);
                 }
-            }
-            Some(Change::EventStreamAdvance(change)) => {
-                self.suppression_feed
-                    .expire(&change.workspace, &change.name, at);
-                self.event_streams.advance(change);
-                return None;
-            }
-            Some(Change::QuotaUsage(report)) => {
-                if Feature::TimeRepair.is_available_at(self.cluster.level) {
-                    self.workspaces.drop_future_usage(&report);
-                }
-                self.workspaces.report(report);
-                return None;
-            }
-            Some(Change::Identity(identity)) => {
-                let saved = stored::CatalogIdentity {
-                    at,
-                    actor,
-                    ..identity
-                };
-                self.identities.insert(saved.workspace.clone(), saved);
-            }
-            Some(Change::PutEndpoint(e)) => {
-                self.endpoints
-                    .insert((e.workspace.clone(), e.name.clone()), e);
-            }
-            Some(Change::DeleteEndpoint(e)) => {
-                self.endpoints.remove(&(e.workspace, e.name));
+                self.event_streams.remove_workspace(&workspace.name);
+                self.secrets.remove_workspace(&workspace.name);
+                self.pictures.remove_workspace(&workspace.name);
+                self.applied.remove_workspace(&workspace.name);
             }
         }
-        self.position = index;
-        None
+        self.workspaces.change(change);
+        Advance
+    }
+
+    fn change_sending(
+        &mut self,
+        index: u64,
+        at: i64,
+        actor: String,
+        change: stored::SendingChange,
+    ) -> Result<Position, String> {
+        let was_held = self.sending.holds_timers();
+        self.sending.change(index, at, actor, change)?;
+        if was_held
+            && !self.sending.holds_timers()
+            && let Some(resumed) = &mut self.resumed
+        {
+            resumed.released_at = Some(at);
+        }
+        Ok(Advance)
+    }
+
+    fn put_batch(&mut self, batch: stored::CatalogBatch) -> Position {
+        self.broadcasts.follow_batch(&batch);
+        self.batches.put(batch);
+        Advance
+    }
+
+    fn change_event_stream(
+        &mut self,
+        index: u64,
+        at: i64,
+        actor: String,
+        change: stored::EventStreamChange,
+    ) -> Result<Position, String> {
+        let deleted = change
+            .save
+            .is_none()
+            .then(|| (change.workspace.clone(), change.name.clone()));
+        self.event_streams.change(index, at, actor, change.into())?;
+        if let Some((workspace, name)) = deleted {
+            self.suppression_feed
+                .remove_while(&workspace, &name, |_| true);
+        }
+        Ok(Advance)
+    }
+
+    fn advance_event_stream(&mut self, at: i64, change: stored::EventStreamAdvance) -> Position {
+        self.suppression_feed
+            .expire(&change.workspace, &change.name, at);
+        self.event_streams.advance(change);
+        Keep
+    }
+
+    fn record_usage(&mut self, report: stored::UsageReport) -> Position {
+        if Feature::TimeRepair.is_available_at(self.cluster.level) {
+            self.workspaces.drop_future_usage(&report);
+        }
+        self.workspaces.report(report);
+        Keep
+    }
+
+    fn put_identity(
+        &mut self,
+        at: i64,
+        actor: String,
+        identity: stored::CatalogIdentity,
+    ) -> Position {
+        let saved = stored::CatalogIdentity {
+            at,
+            actor,
+            ..identity
+        };
+        self.identities.insert(saved.workspace.clone(), saved);
+        Advance
+    }
+
+    fn put_endpoint(&mut self, e: stored::PutEndpoint) -> Position {
+        self.endpoints
+            .insert((e.workspace.clone(), e.name.clone()), e);
+        Advance
+    }
+
+    fn delete_endpoint(&mut self, e: stored::DeleteEndpoint) -> Position {
+        self.endpoints.remove(&(e.workspace, e.name));
+        Advance
     }
 }
