@@ -90,7 +90,8 @@ pub async fn run(plan: &Plan) -> Result<Outcome> {
     // Even a short run should include checkpoints and log purges.
     setup = setup.env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "5");
     // These modules log why a membership change proceeds or waits. This overrides the default filter.
-    let log = "warn,openraft=error,sojourn_node::membership=debug,sojourn_engine::catalog=debug";
+    let log =
+        "warn,openraft=error,sojourn_node_runtime::membership=debug,sojourn_engine::catalog=debug";
     setup = setup.env("SOJOURN_LOG", log);
     let cluster = Cluster::with_links(plan.nodes, setup).await?;
     let hook = Arc::new(Hook::listen(b"none").await?);
