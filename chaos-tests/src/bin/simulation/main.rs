@@ -141,7 +141,7 @@ fn put_back(_args: &Args) -> bool {
 }
 
 /// The kind of failure. The most serious one becomes the exit code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Bad {
     Not = 0,
     Replay = 13,
@@ -240,7 +240,10 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
                         again => {
                             let again = again.map(|a| a.seen);
                             words.push(format!("first {:?}, then {again:?}", ended.seen));
-                            bad = bad.max(Bad::Replay);
+                            // Any other failure is more serious.
+                            if bad == Bad::Not {
+                                bad = Bad::Replay;
+                            }
                         }
                     }
                 }
