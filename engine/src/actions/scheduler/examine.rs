@@ -328,21 +328,24 @@ mod tests {
     fn a_timer_waits_for_a_held_notice_that_could_have_preceded_it() {
         let at = |minutes: i64| Time(minutes * 60_000_000);
         let (gap, timer) = ((at(0), at(120)), at(60));
-        for (changed, settle, now, waits) in [
-            (110, 0, 121, true),
-            (110, 30, 139, true),
+        for (changed, settle, owned_since, now, waits) in [
+            (110, 0, 0, 121, true),
+            (110, 30, 0, 139, true),
             // The notice is stuck.
-            (110, 30, 151, false),
+            (110, 30, 0, 151, false),
+            // A new owner gives it another ten minutes.
+            (110, 30, 200, 209, true),
+            (110, 30, 200, 210, false),
             // It could not have settled before the timer.
-            (110, 90, 121, false),
+            (110, 90, 0, 121, false),
             // The change came after the release.
-            (121, 30, 122, false),
+            (121, 30, 0, 122, false),
         ] {
             let notice = (at(changed), at(changed + settle));
             assert_eq!(
-                goes_first(notice, gap, timer, at(0), at(now)),
+                goes_first(notice, gap, timer, at(owned_since), at(now)),
                 waits,
-                "{changed} {settle} {now}"
+                "{changed} {settle} {owned_since} {now}"
             );
         }
     }
