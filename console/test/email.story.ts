@@ -103,7 +103,7 @@ test("saving a template and publishing its journey both warn of a value that the
   const user = await visit(workspace, "templates/issue");
   await user.page.getByLabel("Subject", { exact: true }).fill("Your {{ vars.tier }} news");
   await user.click(user.button("Save template"));
-  await user.sees("reads vars.tier, which version 1 of journey news does not provide");
+  await user.sees("reads “vars.tier”, which version 1 of journey “news” does not provide");
   expect(await user.barriers()).toEqual([]);
 
   await api.journeys.putDraft({

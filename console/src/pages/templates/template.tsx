@@ -185,7 +185,7 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
           {saved?.outdated && <Notice tone="warn">{sentence(saved.warnings[0] ?? "")}</Notice>}
           {saved?.journeyWarnings.map((warning) => (
             <Notice key={warning} tone="warn">
-              {sentence(warning.replaceAll("`", ""))}
+              {sentence(warning)}
             </Notice>
           ))}
           {maySave ? who.fields : <Quiet>You can try changes in the preview, but you can’t save them.</Quiet>}
