@@ -1,5 +1,5 @@
-//! What deciding costs: one signal that moves, one that does not, one that changes a fact under a condition. And what it
-//! costs to follow the events of the first.
+//! Measures `decide` for a signal that causes a move, one that does not, and one that changes a fact in a condition. Also
+//! measures applying the events of the move.
 
 use criterion::{BatchSize, Criterion, criterion_group, criterion_main};
 use sojourn_journey::compile::{Journey, Known};

@@ -9,12 +9,12 @@
 //! After that:
 //!
 //! - [`turn`] takes one input through one customer, using the next three steps;
-//! - [`plan::plan`] says whom one signal concerns: which executions of the customer, and which journeys it enters;
-//! - [`enter::enter`] and [`decide::decide`] say what happens: an input on a state gives events, and nothing else happens;
-//! - [`evolve::evolve`] makes of a state what it is after an event, without any definition: replicas do the same;
-//! - [`owed::owed`] reads from the state what it owes the world: timers to fire, actions to do;
-//! - [`receipt::fate`] reads from the events what became of the signal;
-//! - [`why::why`] says why an execution is where it is, and [`tally::Tally`] where all of them are;
+//! - [`plan::plan`] finds the executions that a signal reaches and the journeys that it enters;
+//! - [`enter::enter`] and [`decide::decide`] turn an input and a state into events, without side effects;
+//! - [`evolve::evolve`] applies an event to a state without needing the definition, as replicas do;
+//! - [`owed::owed`] lists a state's pending timers and actions;
+//! - [`receipt::fate`] derives the signal's result from the events;
+//! - [`why::why`] says why an execution is where it is, and [`tally::Tally`] counts executions by stage;
 //! - [`simulate::Simulation`] does all of it with a virtual clock, and [`testfile::run`] compares that with a file.
 //!
 //! This example processes one signal step by step:

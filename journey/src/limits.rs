@@ -3,7 +3,7 @@
 
 use crate::time::Span;
 
-/// Automatic moves that may follow one another before the execution is left where it is, with an incident.
+/// The most consecutive automatic moves. Beyond this, the execution stays in its stage with an incident.
 pub const MOVES_IN_A_ROW: u32 = 64;
 
 /// Visits of one execution up to which a history import replays every overdue timer. Beyond it the import skips ahead,
@@ -22,27 +22,25 @@ pub const WAITING_BYTES: usize = 256 * 1024;
 /// Bytes of one fact's value, as [`crate::value::Value::size`] counts them.
 pub const FACT_BYTES: usize = 4 * 1024;
 
-/// Levels that a value may nest which an execution or a customer record takes in: a fact, a variable, a kept value, an
-/// attribute. What is stored is read with a limit of 100 levels of messages, and one level of a list takes two of
-/// those, one of a map three: a value beyond this limit could be written and never be read again. The data of a signal
-/// stays JSON wherever it is stored and may nest as deep as [`crate::value::MAX_JSON_DEPTH`].
+/// The maximum nesting of a fact, variable, kept value or attribute. Stored protobufs are decoded with a limit of 100 levels,
+/// of which a list uses two and a map three, so a deeper value could be written but never read back. Signal data is stored as
+/// JSON, and is limited by [`crate::value::MAX_JSON_DEPTH`] instead.
 pub const VALUE_DEPTH: usize = 16;
 
 /// Bytes of all facts, variables and kept values of one execution, names included, as
 /// [`crate::value::Value::size`] counts them.
 pub const STATE_BYTES: usize = 64 * 1024;
 
-/// Actions that one execution may owe at a time.
+/// The most pending actions per execution.
 pub const OWED_ACTIONS: usize = 256;
 
-/// Bytes of the bodies of all actions that one execution may owe at a time.
+/// The total bytes in the bodies of an execution's pending actions.
 pub const OWED_BYTES: usize = 1024 * 1024;
 
-/// Failed actions that one execution keeps until they are retried or skipped by hand. Beyond it the one that failed
-/// first is skipped, which its timeline says.
+/// The most failed actions that an execution keeps. Beyond this, the oldest is skipped, and the timeline records that.
 pub const FAILED_ACTIONS: usize = 64;
 
-/// Bytes of the bodies of all failed actions that one execution keeps; beyond it as with [`FAILED_ACTIONS`].
+/// The total bytes in the bodies of an execution's failed actions. Enforced like [`FAILED_ACTIONS`].
 pub const FAILED_BYTES: usize = 256 * 1024;
 
 /// How long after an action could not be rendered the arrival of its missing value still sends it.
@@ -76,10 +74,10 @@ pub const ATTRIBUTE_BYTES: usize = 8 * 1024;
 /// How far back a journey may count facts that came before its entry.
 pub const LOOKBACK: Span = Span::from_seconds(86_400);
 
-/// Facts kept of one customer for journeys that may begin soon; beyond it the oldest are forgotten.
+/// The most facts kept per customer for `lookback`. Beyond this, the oldest are dropped.
 pub const EARLY_FACTS: usize = 64;
 
-/// Bytes of all those facts, names included; beyond it as with [`EARLY_FACTS`].
+/// The total bytes of those facts, including names. Enforced like [`EARLY_FACTS`].
 pub const EARLY_BYTES: usize = 8 * 1024;
 
 /// Opens and clicks that a customer's record remembers, so that each email is counted once. Beyond this, the oldest are
@@ -98,7 +96,7 @@ pub const DAILY_PLACES_KEPT: Span = Span::from_seconds(2 * 86_400);
 /// How long after a customer has entered a journey a notice cannot start it again.
 pub const NOTICE_REENTRY: Span = Span::from_seconds(86_400);
 
-/// Identifiers kept of one customer.
+/// The most identifiers per customer.
 pub const CUSTOMER_IDENTIFIERS: usize = 64;
 
 /// Values that a workspace's identity settings may ignore.
@@ -128,16 +126,16 @@ pub const INSTANCE_KEY_BYTES: usize = 256;
 /// Active executions of one customer.
 pub const ACTIVE_EXECUTIONS: usize = 100;
 
-/// Runs that the record of one customer remembers, active and ended. Beyond it the one that ended first is forgotten;
-/// those that are active stay ([`ACTIVE_EXECUTIONS`]).
+/// The most runs in a customer's record. Beyond this, the earliest to end is dropped. Active runs are never dropped; see
+/// [`ACTIVE_EXECUTIONS`].
 pub const RUNS: usize = 200;
 
-/// Signals that one pattern keeps of one visit.
+/// The most signals that a pattern remembers in one visit.
 pub const PATTERN_SIGNALS: usize = 64;
 
 /// How long the id of a signal is remembered unless configured otherwise.
 pub const DEDUP_WINDOW: Span = Span::from_seconds(7 * 86_400);
 
-/// First parts of a signal type that mean something else in an expression.
+/// Names that cannot start a signal type, because they are built into expressions.
 pub const RESERVED_APPLICATIONS: [&str; 6] =
     ["signal", "customer", "vars", "execution", "now", "action"];

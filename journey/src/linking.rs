@@ -85,7 +85,6 @@ pub struct Conflict {
 /// The newest value of an identifier.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Latest {
-    /// The value.
     pub value: String,
     /// The event time of the latest signal that carried it.
     pub occurred: Time,

@@ -2,12 +2,12 @@
 
 use std::fmt;
 
-/// How grave a problem is.
+/// Whether a problem blocks publishing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Severity {
     /// The journey can be published.
     Warning,
-    /// It cannot.
+    /// The journey cannot be published.
     Error,
 }
 
@@ -26,7 +26,7 @@ pub enum Code {
     MissingKey(&'static str),
 }
 
-/// One thing that is wrong with a journey's text.
+/// An error or warning in a journey's source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// Where in the document: `stages[2].transitions[0].when`; empty for the whole.
@@ -37,11 +37,10 @@ pub struct Problem {
     pub column: u32,
     /// What was found and what is expected.
     pub message: String,
-    /// What to do about it.
+    /// How to fix the problem.
     pub help: Option<String>,
     /// Whether it blocks publishing.
     pub severity: Severity,
-    /// Its code, if it has one.
     pub code: Option<Code>,
 }
 
@@ -59,10 +58,10 @@ impl fmt::Display for Problem {
     }
 }
 
-/// The name among `known` that is nearest to `name`, if one is near enough to be meant.
+/// The closest of the `known` names, if `name` could be a typo for it.
 #[cfg(feature = "rules")]
 pub(crate) fn nearest<'n>(name: &str, known: impl IntoIterator<Item = &'n str>) -> Option<&'n str> {
-    // no author means a short name with a long one, and distances cost the product of the lengths
+    // Edit distance takes quadratic time, and such a long name is not a typo for a short one.
     if name.len() > 64 {
         return None;
     }
@@ -79,7 +78,7 @@ pub(crate) fn nearest<'n>(name: &str, known: impl IntoIterator<Item = &'n str>) 
         .map(|(_, candidate)| candidate)
 }
 
-/// A text cut to a length that an error message can carry.
+/// Truncates text for use in an error message.
 pub fn short(text: &str) -> String {
     const MOST: usize = 80;
     match text.char_indices().nth(MOST) {

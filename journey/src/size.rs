@@ -4,11 +4,11 @@ use crate::execution::{Execution, Failed};
 use crate::signal::Signal;
 use crate::value::Value;
 
-/// What a value weighs beside its texts.
+/// The fixed overhead of each value, in bytes.
 const EACH: usize = 16;
 
 impl Value {
-    /// The value's weight in bytes: its texts and names, and 16 for every value in it.
+    /// The estimated size in bytes: strings and keys, plus 16 for each value.
     pub fn size(&self) -> usize {
         EACH + match self {
             Value::String(text) => text.len(),
@@ -45,7 +45,7 @@ impl Value {
 }
 
 impl Signal {
-    /// The signal's weight in bytes while it waits.
+    /// The estimated size of a queued signal, in bytes.
     pub fn size(&self) -> usize {
         let named: usize = self
             .data
@@ -63,7 +63,7 @@ impl Signal {
 }
 
 impl Execution {
-    /// The weight in bytes of all that it knows: facts, variables, kept values, with their names.
+    /// The estimated size of all facts, variables and kept values in bytes, including their names.
     pub fn size(&self) -> usize {
         let facts = self
             .facts

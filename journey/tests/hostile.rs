@@ -1,5 +1,4 @@
-//! A hundred and more journeys that mean harm or are simply wrong: each gets an error that says where and what, none a
-//! panic, none a second.
+//! Malicious and invalid journeys get an error with a location, quickly and without a panic.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)] // a test may look at the clock: it measures the compiler
 
@@ -8,7 +7,7 @@ use sojourn_journey::problem::Severity;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-/// No compilation may take longer: a second, or what a debug build, some twenty times slower, makes of a part of it.
+/// The time limit for one compilation. It is higher for debug builds, which are about twenty times slower.
 const A_SECOND: u64 = if cfg!(debug_assertions) { 30 } else { 1 };
 
 /// A hostile journey, and a part of what must be reported for it.
@@ -17,7 +16,7 @@ struct Case {
     says: &'static str,
 }
 
-/// A journey with one stage more than needed, one of whose parts is wrong.
+/// A minimal journey with the given top-level and stage keys.
 fn whole(head: &str, stage: &str) -> String {
     format!(
         "journey: j\nentry: [{{ on: a.b }}]\n{head}\nstages:\n  - stage: x\n    {stage}\n  - {{ stage: y, end: done }}\n"
@@ -28,7 +27,7 @@ fn cases() -> Vec<Case> {
     let mut cases = Vec::new();
     let mut add = |text: String, says: &'static str| cases.push(Case { text, says });
 
-    // no document, or one beyond its limits
+    // Invalid or oversized documents.
     let bomb =
         "a: &a [x,x,x,x,x,x,x,x,x]\nb: &b [*a,*a,*a,*a,*a,*a,*a]\nc: [*b,*b,*b,*b,*b,*b,*b]\n";
     for (text, says) in [
@@ -99,7 +98,7 @@ fn cases() -> Vec<Case> {
         add(text, says);
     }
 
-    // wrong words
+    // Invalid names.
     for name in [
         "Loan",
         "1a",
@@ -185,7 +184,7 @@ fn cases() -> Vec<Case> {
         add(whole(head, "transitions: [{ to: y }]"), says);
     }
 
-    // wrong stages and transitions
+    // Wrong stages and transitions.
     for (stage, says) in [
         (
             "end: done\n    transitions: [{ to: y }]",
@@ -346,7 +345,7 @@ fn cases() -> Vec<Case> {
         add(whole("title: t", stage), says);
     }
 
-    // too much of something that is right
+    // Valid constructs in excessive numbers.
     let many =
         |n: usize, one: &dyn Fn(usize) -> String| (0..n).map(one).collect::<Vec<_>>().join("");
     let stages = many(1_001, &|i| format!("  - {{ stage: s{i}, end: done }}\n"));
@@ -395,7 +394,7 @@ fn cases() -> Vec<Case> {
         "65 actions in one list; at most 64",
     );
 
-    // expressions that mean harm
+    // Malicious expressions.
     for expression in [
         ["1"; 20_000].join("+"),
         format!("{} == 1", "a".repeat(70_000)),
@@ -483,26 +482,26 @@ fn every_hostile_journey_gets_a_located_error_and_no_panic() {
     );
 }
 
-/// The processor time of this process: unlike a clock, it is no longer on a busy machine. The tests of this file run beside
-/// each other, so that it may count double.
+/// This process's CPU time, which does not grow on a busy machine. The tests in this file run concurrently, so it may count
+/// double.
 fn spent() -> Duration {
     static BEGAN: std::sync::LazyLock<Instant> = std::sync::LazyLock::new(Instant::now);
     let began = *BEGAN;
     let ticks = std::fs::read_to_string("/proc/self/stat")
         .ok()
         .and_then(|stat| {
-            // the name of the program, in brackets, may have spaces; behind it user and system time are the 12th and 13th
+            // The program name in parentheses may contain spaces. User and system time are the 12th and 13th fields after it.
             let fields: Vec<&str> = stat.rsplit(')').next()?.split_whitespace().collect();
             Some(fields.get(11)?.parse::<u64>().ok()? + fields.get(12)?.parse::<u64>().ok()?)
         });
-    // a tick is a hundredth of a second on Linux; elsewhere the clock has to do
+    // A tick is 10 ms on Linux. Other systems fall back to the wall clock.
     ticks.map_or_else(
         || began.elapsed(),
         |ticks| Duration::from_millis(ticks * 10),
     )
 }
 
-/// The most that the limits let through is compiled, or refused, in bounded time.
+/// The largest inputs within the limits are compiled or refused in bounded time.
 #[test]
 fn the_largest_journeys_end_in_time() {
     let ways = |i: usize| {
@@ -529,7 +528,7 @@ fn the_largest_journeys_end_in_time() {
     for (name, stages) in [("wide", wide), ("dense", dense), ("heavy", heavy)] {
         let text = format!("journey: j\nentry: [{{ on: a.b }}]\nstages:\n{stages}");
         let began = spent();
-        // refused or not: each is at the edge of one of the limits
+        // Each input is right at a limit, so either result is fine.
         let _ = Journey::compile(&text, &Known::default());
         let took = spent().saturating_sub(began);
         assert!(took < Duration::from_secs(A_SECOND), "{name} took {took:?}");

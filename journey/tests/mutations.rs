@@ -1,4 +1,4 @@
-//! Texts that were right until the author's finger slipped: whatever comes of them, the compiler answers.
+//! The compiler handles random typos in valid journeys without panicking.
 
 use proptest::prelude::*;
 use sojourn_journey::compile::{Journey, Known};
@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 
 const COLOUR: &str = include_str!("../../examples/colour/journey.yaml");
 
-/// What slips in.
+/// Fragments to insert.
 const PIECES: [&str; 24] = [
     "", " ", "\n", "  ", ":", "- ", "[", "]", "{", "}", "\"", "'", "#", "&a", "*a", "!", "|", ">",
     "?", ",", "~", "0", "\t", "é",
 ];
 
-/// What expressions are made of.
+/// Tokens for random expressions.
 const TOKENS: [&str; 40] = [
     "a",
     "a.b",
@@ -113,7 +113,7 @@ proptest! {
                     let scope = Scope { signal: None, customer: &customer, execution: None, now: Time(0) };
                     let whole = expression.holds(&Base::default(), &scope);
                     let parts = expression.parts(&Base::default(), &scope);
-                    // the parts agree with the whole
+                    // The parts agree with the whole.
                     if whole == Ok(true) && !expression.any_part_is_enough() {
                         prop_assert!(parts.iter().all(|p| p.state == sojourn_journey::expr::Holds::Yes), "{source}: {parts:?}");
                     }

@@ -1,4 +1,4 @@
-//! The committed JSON Schema is up to date, and says the same as the compiler of journeys that are right and wrong.
+//! The committed JSON Schema is up to date, and agrees with the compiler on valid and invalid journeys.
 
 #![allow(clippy::disallowed_methods)] // a test may read files: it reads the committed schema
 
@@ -17,7 +17,7 @@ fn the_committed_schema_is_up_to_date() {
     );
 }
 
-/// Whether `value` is what `schema` says; only the keywords that our schema uses, any other fails.
+/// Validates `value` against `schema`. Fails on any keyword that our schema does not use.
 fn is_valid(root: &Value, schema: &Value, value: &Value) -> bool {
     let Value::Object(schema) = schema else {
         return schema == &Value::Bool(true);

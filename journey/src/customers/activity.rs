@@ -15,7 +15,7 @@ use crate::signal::Signal;
 use crate::time::{Span, Time};
 use std::collections::BTreeMap;
 
-/// How many marks of batches a record keeps. Replicas must agree on this number, so it must not change.
+/// The number of batch marks that a record keeps. Replicas must agree on this number, so it must not change.
 pub const BATCH_MARKS: usize = 32;
 /// The position of the batch's number in a mark.
 pub const MARK_SHIFT: u32 = 36;
@@ -71,9 +71,7 @@ pub struct Activity {
 /// The event times of the earliest and the latest signal of one type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Occurrences {
-    /// The earliest.
     pub first: Time,
-    /// The latest.
     pub last: Time,
 }
 
@@ -88,7 +86,6 @@ impl Occurrences {
 }
 
 impl Activity {
-    /// Whether it records nothing.
     pub fn is_empty(&self) -> bool {
         self.signals.is_empty()
             && self.filtered.is_empty()

@@ -31,7 +31,6 @@ use survivor::Contest;
 /// The circumstances of a merge.
 #[derive(Clone, Debug)]
 pub struct Merge<'a> {
-    /// The workspace.
     pub workspace: &'a str,
     /// The link from the key that is given up to the one that remains.
     pub link: Link,
@@ -87,9 +86,7 @@ pub struct Adoption {
 /// An active run that ends with the outcome `merged`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Superseded {
-    /// The journey.
     pub journey: String,
-    /// The instance key.
     pub instance: Option<String>,
     /// The run that ends.
     pub ends: ExecutionId,

@@ -85,9 +85,7 @@ pub struct Cap {
     /// The channels that are counted together.
     #[serde(deserialize_with = "names")]
     pub of: Vec<String>,
-    /// How many.
     pub at_most: usize,
-    /// In which time.
     #[serde(deserialize_with = "span")]
     pub within: Span,
     /// Whether a message over the cap waits for it to clear, instead of being skipped.
@@ -111,39 +109,33 @@ pub struct Quiet {
     /// The channels that wait.
     #[serde(deserialize_with = "names")]
     pub of: Vec<String>,
-    /// From this time of the day,
+    /// The local start time.
     #[serde(deserialize_with = "time_of_day")]
     pub from: civil::Time,
-    /// to this one; the next day, if it is earlier.
+    /// The local end time, which is on the next day if it is earlier than `from`.
     #[serde(deserialize_with = "time_of_day")]
     pub to: civil::Time,
-    /// The time zone of customers whose attribute `time_zone` says none.
+    /// The fallback for customers without a time zone of their own.
     #[serde(default = "utc", deserialize_with = "zone")]
     pub zone: TimeZone,
 }
 
-/// Whether something may be sent now.
+/// The contact policy's decision about a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It may.
     Send,
-    /// Not before then.
+    /// Delay the message until the given time.
     Wait {
-        /// When.
         until: Time,
-        /// Why.
         why: String,
     },
-    /// Not before then, and the actions after it need not wait.
+    /// Delay the message without blocking the actions after it.
     Postpone {
-        /// When.
         until: Time,
-        /// Why.
         why: String,
     },
-    /// Not at all.
+    /// Never send the message.
     Skip {
-        /// Why.
         why: String,
     },
 }
@@ -219,7 +211,7 @@ impl ContactPolicy {
     /// Reads a policy, in YAML or JSON.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// The policy is invalid.
     pub fn read(text: &str) -> Result<ContactPolicy, String> {
         let policy: ContactPolicy = serde_saphyr::from_str(text).map_err(|e| e.to_string())?;
         policy.check().map(|()| policy)
@@ -422,7 +414,7 @@ fn has(channels: &[String], channel: &str) -> bool {
 }
 
 impl Quiet {
-    /// When these hours end, if it is one of them now.
+    /// The end of the current quiet period, or `None` outside quiet hours.
     fn ends(&self, now: Time, own: Option<&TimeZone>) -> Option<(Time, String)> {
         let zone = own.unwrap_or(&self.zone);
         let local = Timestamp::from_microsecond(now.0)
@@ -487,7 +479,7 @@ quiet:
             panic!("a third one");
         };
         assert!(why.contains("2 of email within 7d"), "{why}");
-        // an endpoint has the caps that name it, and what else they count
+        // A cap that names an endpoint also counts the messages on its other channels.
         let today = ("email", "2026-01-10T09:00:00Z");
         assert_eq!(judge("sms", &[today, today], noon, None), Verdict::Send);
         assert!(matches!(
@@ -556,7 +548,7 @@ quiet:
             until("2026-01-10T20:00:00Z", Some("America/New_York")),
             None
         );
-        // the clocks go forward that night
+        // The clocks go forward that night.
         assert_eq!(
             until("2026-03-28T23:00:00Z", None),
             Some(at("2026-03-29T06:00:00Z"))

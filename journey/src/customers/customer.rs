@@ -20,7 +20,7 @@ use crate::waiting::{EntryChange, Waiting};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What is known of one customer.
+/// A customer's identifiers, attributes and runs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Customer {
     /// The customer key.
@@ -36,8 +36,7 @@ pub struct Customer {
     pub forgotten: u32,
     /// The ended broadcasts that are no longer in `runs`.
     pub broadcasts: Option<Arc<Archive>>,
-    /// Facts that may count for an execution which has not begun yet, in the order in which they came; at most
-    /// [`limits::EARLY_FACTS`].
+    /// Facts kept for the `lookback` of future executions, in arrival order; at most [`limits::EARLY_FACTS`].
     pub early: Vec<EarlyFact>,
     /// The times of the signals that journeys watch, and the opens and clicks already counted.
     pub activity: Activity,
@@ -51,19 +50,16 @@ pub struct Customer {
     pub waiting: Vec<Waiting>,
 }
 
-/// One attribute of a customer.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Attribute {
-    /// The value.
     pub value: Value,
-    /// The event time of the signal that brought it.
+    /// The event time of the signal that set it.
     pub occurred: Time,
 }
 
-/// The latest run of one (journey, instance) of a customer.
+/// A summary of one execution in its customer's record.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Run {
-    /// The journey.
     pub journey: String,
     /// The instance key, where the journey has one.
     pub instance: Option<String>,
@@ -73,7 +69,6 @@ pub struct Run {
     pub origin: Option<Box<Origin>>,
     /// The version that this run is on.
     pub version: u32,
-    /// Its status.
     pub status: Status,
     /// The outcome, once it has ended with one.
     pub outcome: Option<String>,
@@ -85,16 +80,16 @@ pub struct Run {
     pub past: Past,
 }
 
-/// What one signal changed in the customer record (not the runs: those follow from the executions' events).
+/// A signal's changes to the customer record. Changes to runs are derived from the executions' events instead.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CustomerChange {
     /// Identifiers that were not known.
     pub identifiers: Vec<Identifier>,
     /// Attributes that are new or newer.
     pub attributes: BTreeMap<String, Attribute>,
-    /// Names of identifiers and attributes that were not taken: the record has no room, or they nest too deep.
+    /// The names of identifiers and attributes that were dropped because the record is full or they nest too deeply.
     pub left_out: Vec<String>,
-    /// What [`Customer::early`] is from now on, where it changes.
+    /// Replaces [`Customer::early`].
     pub early: Option<Vec<EarlyFact>>,
     /// Additions to [`Customer::activity`].
     pub activity: Activity,
@@ -118,7 +113,7 @@ impl CustomerChange {
         self.identifiers.is_empty() && self.latest.is_empty() && !self.is_remembered()
     }
 
-    /// Whether it has to be remembered of a customer who has no record yet: what only names them does not.
+    /// Whether the change justifies creating a record for an unknown customer. Identifiers alone do not.
     pub fn is_remembered(&self) -> bool {
         !self.attributes.is_empty()
             || self.early.is_some()
@@ -130,7 +125,7 @@ impl CustomerChange {
             || self.entries.is_some()
     }
 
-    /// Whether it makes anything known of the customer another, or known at all; `before`: without it.
+    /// Whether applying the change to `before` adds or alters a value that expressions can read.
     pub fn is_felt(&self, before: &Customer) -> bool {
         let another = |(name, new): (&String, &Attribute)| {
             let known = before.attributes.get(name);
@@ -149,14 +144,14 @@ impl CustomerChange {
 }
 
 impl Run {
-    /// Whether it has not ended; a held one is active too.
+    /// Whether the run is still in progress, which includes being on hold.
     pub fn is_active(&self) -> bool {
         matches!(self.status, Status::Active | Status::Held)
     }
 }
 
 impl Customer {
-    /// A customer of whom nothing but the key is known.
+    /// Creates a record that has only a key.
     pub fn new(key: Identifier) -> Customer {
         Customer {
             identifiers: vec![key.clone()],
@@ -174,8 +169,8 @@ impl Customer {
         }
     }
 
-    /// What a signal changes: identifiers that were not known, attributes that are new or not older than those known.
-    /// What would go beyond the limits of `limits` is left out and named.
+    /// Computes a signal's changes: new identifiers, and attributes that are at least as recent as the stored ones. Anything
+    /// that would exceed a limit is listed in `left_out`.
     pub fn change(&self, signal: &Signal, at: Time) -> CustomerChange {
         let mut change = CustomerChange::default();
         for identifier in &signal.identifiers {
@@ -230,7 +225,7 @@ impl Customer {
         change
     }
 
-    /// Applies what [`Customer::change`] found.
+    /// Applies the result of [`Customer::change`].
     pub fn apply(&mut self, change: &CustomerChange) {
         for identifier in &change.identifiers {
             if !self.identifiers.contains(identifier) {
@@ -273,11 +268,12 @@ impl Customer {
         )
     }
 
-    /// Keeps `runs` in step with one event of one of the customer's executions. Of runs that ended, the latest of each
-    /// (journey, instance) stays, until there are more than [`limits::RUNS`]: then the one that ended first is
-    /// forgotten. Of a forgotten run the rules know nothing: its signals are answered `no_match` where they were
-    /// answered `ended`, and re-entry (`never`, the wait of `after_exit`) is decided as if it had not been. Only its
-    /// number is not given again ([`Customer::forgotten`]). Its timeline stays in history, where no id leads to it any more.
+    /// Updates `runs` for an event in one of the customer's executions.
+    ///
+    /// The latest ended run of each journey and instance is kept, up to [`limits::RUNS`]; beyond that, the earliest to end is
+    /// dropped. The rules then act as if it had never existed: its signals get `no_match` instead of `ended`, and it no
+    /// longer restricts re-entry. Its number is never reused (see [`Customer::forgotten`]). Its timeline remains in history,
+    /// but can no longer be found by ID.
     pub fn note(&mut self, journey: &str, instance: Option<&str>, run: u32, event: &Event) {
         if !Customer::heeds(event) {
             return;
@@ -343,9 +339,9 @@ impl Customer {
             .retain(|r| r.is_active() || Some(r.run) == latest || !r.is_of(journey, instance));
     }
 
-    /// Forgets the runs that ended first while there are too many. Of two that ended at one time, the one that is
-    /// first in the record, which has one order on every replica. Broadcasts never displace other runs: their ended runs
-    /// go first, and their active ones do not count.
+    /// Drops the earliest-ended runs until the record is within its limit. Ties go by position in the record, which is the
+    /// same on every replica. Broadcasts never displace other runs: their ended runs go first, and their active ones do not
+    /// count.
     pub(crate) fn forget_beyond(&mut self) {
         let is_broadcast = |r: &Run| crate::broadcast::of_journey(&r.journey).is_some();
         let counts = |r: &&Run| !(r.is_active() && is_broadcast(r));

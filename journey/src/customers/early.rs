@@ -12,22 +12,20 @@ use crate::value::Value;
 /// A fact that may count for an execution that has not begun yet.
 #[derive(Clone, Debug, PartialEq)]
 pub struct EarlyFact {
-    /// The journey.
     pub journey: String,
-    /// The instance that its signal was for; `None`: for any, or the journey has no instances.
+    /// The signal's instance; `None` if the fact applies to all instances, or the journey has none.
     pub instance: Option<String>,
-    /// The last run of that instance when it came: what came before a run counts for no later one.
+    /// The instance's latest run when the fact arrived. The fact counts only for the run after that one.
     pub after: u32,
     /// Its path, as [`FactPath`] writes it.
     pub path: String,
-    /// The value.
     pub value: Value,
-    /// The event time of the signal that brought it.
+    /// The event time of the signal that set it.
     pub occurred: Time,
 }
 
-/// The early facts of a customer after a signal; `None`: they stay as they are. Kept are facts for which a live journey
-/// looks back, and which no run of it takes in itself.
+/// Returns the customer's early facts after a signal, or `None` if they are unchanged. A fact is kept if a live journey with
+/// `lookback` reads it and has no active run to receive it.
 pub(crate) fn keep(
     catalog: &dyn Catalog,
     customer: &Customer,
@@ -84,7 +82,7 @@ pub(crate) fn keep(
     if kept == customer.early {
         return None;
     }
-    // no journey looks further back than this
+    // No journey looks further back than this.
     kept.retain(|e| occurred.since(e.occurred) <= limits::LOOKBACK);
     let size = |kept: &[EarlyFact]| kept.iter().map(EarlyFact::size).sum::<usize>();
     while kept.len() > limits::EARLY_FACTS || size(&kept) > limits::EARLY_BYTES {
@@ -120,7 +118,7 @@ pub(crate) fn counted<'c>(
     counted
 }
 
-/// Whether what is known for this instance is known for all: the journey tells instances apart, and the signal did not say.
+/// Whether a fact applies to all instances, because the journey has an instance key but the signal did not supply it.
 fn is_for_any(compiled: &Compiled, instance: Option<&str>) -> bool {
     compiled.instance_key.is_some() && instance.is_none()
 }
@@ -138,7 +136,7 @@ impl EarlyFact {
     }
 }
 
-/// The facts that a signal brings, of those wanted: a signal of type `A.B.verb` with data `{x: {y: 1}}` brings `A.B.x.y`.
+/// Extracts the wanted facts from a signal. For example, type `A.B.verb` with data `{x: {y: 1}}` sets `A.B.x.y`.
 pub(crate) fn facts_of<'s>(
     signal: &'s Signal,
     wanted: impl Iterator<Item = &'s FactPath>,

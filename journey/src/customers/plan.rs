@@ -38,19 +38,19 @@ pub(crate) const REFUSES_ENTRIES: &str =
 /// Tells whether all places are taken under a cap of the named journey.
 pub type IsFull<'a> = &'a dyn Fn(&str, &EntryCap) -> bool;
 
-/// What a signal concerns.
+/// The executions that a signal affects, and its changes to the customer record.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Plan {
-    /// One for every execution that it concerns, starts, or cannot start. None: `no_match`.
+    /// One part for each execution that the signal reaches, starts or is refused by. Empty means `no_match`.
     pub parts: Vec<PlanPart>,
-    /// Executions that it does not concern, but that may need the customer values that it changes: each decides on
-    /// [`crate::decide::Input::Customer`], and has a part in the decision if, and only if, that gives events.
+    /// Executions that do not receive the signal, but may read the customer values that it changes. Each gets
+    /// [`crate::decide::Input::Customer`], and joins the decision only if that produces events.
     pub touched: Vec<Touched>,
     /// Whether a journey that it may reach or enter is held or paused, or has its timers held.
     pub meets_hold: bool,
-    /// What it changes in the customer record.
+    /// The changes to the customer record.
     pub change: CustomerChange,
-    /// The customer with that change: what every part is decided on.
+    /// The record after `change`. Every part is decided against it.
     pub customer: Arc<Customer>,
 }
 
@@ -60,26 +60,20 @@ pub type Touched = crate::turn::ExecutionKey;
 /// One execution that a signal concerns.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PlanPart {
-    /// It goes to an active (or held) execution.
+    /// The signal goes to an active or held execution.
     Existing {
-        /// The journey.
         journey: String,
-        /// The instance key.
         instance: Option<String>,
-        /// The run.
         run: u32,
         /// The version it is on.
         version: u32,
     },
-    /// It starts an execution.
+    /// The signal starts an execution.
     Enter {
-        /// The journey.
         journey: String,
         /// The live version.
         version: u32,
-        /// The instance key.
         instance: Option<String>,
-        /// The run.
         run: u32,
         /// The number of the stage to start in.
         stage: usize,
@@ -88,22 +82,16 @@ pub enum PlanPart {
         /// The rule's `per_day` for today. The caller must take a place under it too, before the one under `cap`.
         daily: Option<EntryCap>,
     },
-    /// It would start one, or go to one, and may not.
+    /// The signal matches, but is not allowed to start or reach an execution.
     Refused {
-        /// The journey.
         journey: String,
-        /// The instance key.
         instance: Option<String>,
-        /// Why.
         reason: String,
     },
     /// The customer has only an ended execution there.
     Ended {
-        /// The journey.
         journey: String,
-        /// The instance key.
         instance: Option<String>,
-        /// The run.
         run: u32,
     },
 }
@@ -119,7 +107,7 @@ impl PlanPart {
     }
 }
 
-/// Works out whom a signal concerns. `customer` is `None` when none is known under `key`.
+/// Finds the executions that a signal reaches or starts. `customer` is `None` if `key` has no record.
 pub fn plan(
     catalog: &dyn Catalog,
     customer: Option<&Arc<Customer>>,
@@ -236,7 +224,7 @@ struct Planning<'a> {
     signal: &'a Signal,
     at: Time,
     is_full: IsFull<'a>,
-    /// The signal changes what is known of the customer.
+    /// Whether the signal changes a customer value that expressions can read.
     changes: bool,
     meets_hold: bool,
     active: usize,
@@ -326,9 +314,9 @@ impl Planning<'_> {
         }
     }
 
-    /// Whether an active run is concerned.
+    /// Plans the signal for an active run, and returns whether it concerns that run.
     fn existing(&mut self, customer: &Customer, run: &Run, state: JourneyState) -> bool {
-        // The version that it is on says what tells instances apart.
+        // The run's own version defines its instance key.
         let compiled = self.catalog.version(&run.journey, run.version);
         let instance = compiled
             .as_ref()
@@ -435,7 +423,7 @@ impl Planning<'_> {
         });
     }
 
-    /// Only ended ones are left: the last of them answers.
+    /// Reports the latest ended run when no active one matches.
     fn ended(&mut self, runs: &[&Run], instance: &Instance) {
         if notice::is_internal(&self.signal.kind) {
             return;

@@ -32,9 +32,7 @@ pub struct Pause {
 /// A signal that waits for one journey.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Waiting {
-    /// The journey.
     pub journey: String,
-    /// The signal.
     pub signal: Signal,
     /// If it may start a run, the [`Pause::position`] at its arrival.
     pub entry: Option<u64>,
@@ -92,7 +90,6 @@ impl Waiting {
 /// One step in releasing a journey's queue. Signals are identified by their index in that queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Taken {
-    /// The journey.
     pub journey: String,
     /// The signal that was passed on.
     pub index: u32,

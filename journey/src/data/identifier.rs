@@ -10,10 +10,11 @@ use unicode_normalization::UnicodeNormalization;
 use xxhash_rust::xxh3::xxh3_64;
 
 impl Identifier {
-    /// An identifier in its one written form: the value NFC and trimmed, lower-cased when the name is `email`.
+    /// Creates a normalised identifier. The value is trimmed and converted to NFC, and also lowercased if the name is
+    /// `email`.
     ///
     /// # Errors
-    /// When the name is no slug of at most 64 bytes, or the value is empty, too long or has control characters.
+    /// The name is not a slug of at most 64 bytes, or the value is empty, too long or contains control characters.
     pub fn new(name: &str, value: &str) -> Result<Identifier, String> {
         let slug = name.starts_with(|c: char| c.is_ascii_lowercase())
             && name
@@ -27,7 +28,7 @@ impl Identifier {
                 limits::IDENTIFIER_NAME_BYTES
             ));
         }
-        // Beyond this the value cannot fit, whatever normalising does to it (NFC shortens at most to a third).
+        // NFC shrinks text to a third at most, so a longer value cannot fit even after normalisation.
         if value.len() > limits::IDENTIFIER_VALUE_BYTES * 16 {
             return Err(too_long(name, value.len()));
         }
@@ -78,14 +79,14 @@ fn too_long(name: &str, length: usize) -> String {
     )
 }
 
-/// The hash that places a customer: xxh3-64, seed 0, over the workspace, the name and the value of the customer key,
-/// each after its length as two bytes, big end first.
+/// The hash that determines a customer's shard: xxh3-64 with seed 0 over the workspace and the key's name and value, each
+/// prefixed with its length as two big-endian bytes.
 pub fn customer_hash(workspace: &str, key: &Identifier) -> u64 {
     hash_of(&[workspace, &key.name, &key.value])
 }
 
-/// The hash that tells apart what one customer has: over the journey and the instance key, lengths before them as in
-/// [`customer_hash`]; an absent instance key is an empty one.
+/// The hash of a journey and instance key, with length prefixes as in [`customer_hash`]. A missing instance key counts as
+/// empty.
 pub fn slot_hash(journey: &str, instance: Option<&str>) -> u64 {
     hash_of(&[journey, instance.unwrap_or_default()])
 }
@@ -93,7 +94,7 @@ pub fn slot_hash(journey: &str, instance: Option<&str>) -> u64 {
 pub(crate) fn hash_of(parts: &[&str]) -> u64 {
     let mut bytes = Vec::with_capacity(parts.iter().map(|p| p.len() + 2).sum());
     for part in parts {
-        // Every part has a limit far below 64 KiB; beyond it the length is cut, which still is one value per text.
+        // Every part is limited to far less than 64 KiB. Saturating keeps the hash deterministic even for a longer one.
         let length = u16::try_from(part.len()).unwrap_or(u16::MAX);
         bytes.extend_from_slice(&length.to_be_bytes());
         bytes.extend_from_slice(part.as_bytes());
@@ -101,8 +102,8 @@ pub(crate) fn hash_of(parts: &[&str]) -> u64 {
     xxh3_64(&bytes)
 }
 
-/// The id of an execution as text: `<16 hex of the customer>-<16 hex of journey and instance>-<run>`. It says where to
-/// look; what is found there is compared in full.
+/// An execution's ID, written `<customer hash>-<slot hash>-<run>` with 16 hex digits per hash. The hashes only locate a
+/// record; its keys are then compared in full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ExecutionId {
     /// [`customer_hash`].
@@ -211,10 +212,10 @@ pub fn is_name(text: &str) -> bool {
 }
 
 impl Signal {
-    /// Checks what a sender may get wrong, beyond what the types hold: lengths, characters, reserved words.
+    /// Validates the lengths, characters and reserved words that the types do not enforce.
     ///
     /// # Errors
-    /// The field and what is wrong with it, one for every problem.
+    /// Lists each problem with the name of its field.
     pub fn check(&self) -> Result<(), Vec<(&'static str, String)>> {
         let mut wrong = Vec::new();
         if self.id.is_empty() || self.id.len() > limits::SIGNAL_ID_BYTES {

@@ -21,15 +21,15 @@ pub struct Signal {
     pub id: String,
     /// The application that sent it.
     pub source: String,
-    /// What kind of thing happened, `Books.Invoice.updated`; the wire calls it `type`.
+    /// The signal type, such as `Books.Invoice.updated`. The API calls this `type`.
     pub kind: String,
-    /// When it happened; absent means: when it arrived.
+    /// The event time. Defaults to the time of arrival.
     pub time: Option<Time>,
-    /// The customer; the first is the customer key.
+    /// The customer's identifiers. The first is the customer key.
     pub identifiers: Vec<Identifier>,
     /// The data it carries: a JSON object.
     pub data: BTreeMap<String, Value>,
-    /// What it says of the customer, merged into the customer record.
+    /// Attributes to merge into the customer record.
     pub attributes: BTreeMap<String, Value>,
     /// Whether it is imported history, which is decided as of its own time and causes no actions.
     pub history: bool,

@@ -11,12 +11,12 @@ pub struct Time(pub i64);
 pub struct Span(pub i64);
 
 impl Time {
-    /// This point plus a span; stays at the last representable point when the sum is beyond it.
+    /// Adds a duration, saturating on overflow.
     pub fn plus(self, span: Span) -> Time {
         Time(self.0.saturating_add(span.0))
     }
 
-    /// The span from `earlier` to this point (negative when it is later).
+    /// The time elapsed since `earlier`, which may be negative.
     pub fn since(self, earlier: Time) -> Span {
         Span(self.0.saturating_sub(earlier.0))
     }
@@ -24,7 +24,7 @@ impl Time {
     /// Reads RFC 3339 text with an offset.
     ///
     /// # Errors
-    /// When the text is no such time, with the reader's own words.
+    /// The text is not a valid timestamp. Returns the parser's message.
     pub fn parse(text: &str) -> Result<Time, String> {
         text.parse::<jiff::Timestamp>()
             .map(|t| Time(t.as_microsecond()))
@@ -41,7 +41,7 @@ impl fmt::Display for Time {
     }
 }
 
-/// As a journey writes it: `3d12h`, `90s`; `-` before one that goes back. Fractions of a second are decimals.
+/// Formats in journey syntax, such as `3d12h` or `-90s`. Fractions of a second are decimals.
 impl fmt::Display for Span {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut left = self.0.unsigned_abs();

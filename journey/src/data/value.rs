@@ -11,9 +11,9 @@ mod json;
 pub enum Value {
     /// JSON's null.
     Null,
-    /// A truth value.
+    /// A boolean.
     Bool(bool),
-    /// A whole number; beyond 64 bits it is an error where it is read.
+    /// An integer. Parsing rejects integers that do not fit in 64 bits.
     Int(i64),
     /// Any other number; finite.
     Double(f64),
@@ -38,12 +38,12 @@ impl Value {
     /// Reads JSON: whole numbers must fit 64 bits, all others are doubles.
     ///
     /// # Errors
-    /// When the bytes are no JSON, a whole number is too large, or it nests deeper than [`MAX_JSON_DEPTH`].
+    /// The input is not valid JSON, has an integer that is too large, or nests deeper than [`MAX_JSON_DEPTH`].
     pub fn from_json(json: &[u8]) -> Result<Value, String> {
         json::read(json)
     }
 
-    /// Its kind, as an error text names it: `a text`, `a whole number` …
+    /// The type's name for error messages, such as `a whole number`.
     pub fn kind(&self) -> &'static str {
         match self {
             Value::Null => "null",
@@ -59,13 +59,12 @@ impl Value {
         }
     }
 
-    /// Whether both are the same to an expression: numbers are compared as numbers, so 5 is the same as 5.0, also inside
-    /// of lists and maps.
+    /// Equality as expressions define it: 5 equals 5.0, including inside lists and maps.
     pub fn same(&self, other: &Value) -> bool {
         match (self, other) {
             (Value::Int(whole), Value::Double(number))
             | (Value::Double(number), Value::Int(whole)) => {
-                // below 2^63 a number without a fraction is a whole one exactly
+                // Below 2^63, a double without a fraction converts exactly to an integer.
                 *number < 9_223_372_036_854_775_808.0
                     && number.fract() == 0.0
                     && *number as i64 == *whole
@@ -92,7 +91,7 @@ impl Value {
         text
     }
 
-    /// The value as a human-readable text: a text as it is, null as nothing, lists and maps as JSON.
+    /// Formats the value for display: strings unchanged, null as an empty string, and lists and maps as JSON.
     pub fn to_text(&self) -> String {
         match self {
             Value::Null => String::new(),

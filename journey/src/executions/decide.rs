@@ -52,33 +52,29 @@ pub use set_aside::{PANICKED, set_aside};
 pub use skip::skip;
 use std::fmt;
 
-/// What comes in.
 #[derive(Clone, Debug)]
 pub enum Input<'a> {
-    /// A signal, no duplicate.
+    /// A signal that has passed deduplication.
     Signal(&'a Signal),
-    /// The customer record was changed by a signal that does not concern this execution: only what needs no signal is
-    /// tried. Gives no events where nothing comes of it.
+    /// A signal for another execution changed the customer record. Only rules that need no signal are evaluated, and there
+    /// are no events if none applies.
     Customer,
     /// A timer came due. Stale and early ones change nothing.
     Timer {
         /// The visit that it belongs to; 0 for the execution's own.
         visit: u32,
-        /// Its place.
         place: &'a str,
-        /// Its round.
         round: u32,
     },
     /// An attempt at an action ended. The result of an attempt that is not the current one changes nothing.
     ActionResult {
-        /// The number of the event that owed it.
+        /// The number of the event that created the action.
         action: u64,
         /// Which attempt, from 1.
         attempt: u32,
-        /// How it ended.
         result: AttemptResult,
     },
-    /// Something done by hand.
+    /// An operator's command.
     Command(&'a Command),
     /// Takes one waiting signal or timer after a hold ended. If nothing waits, tries the conditions, which also wakes an
     /// execution after a history import.
@@ -88,70 +84,57 @@ pub enum Input<'a> {
 /// How one attempt at an action ended.
 #[derive(Clone, Debug, PartialEq)]
 pub enum AttemptResult {
-    /// Done.
     Done {
-        /// The response of the other side, in short.
+        /// A summary of the receiver's response.
         detail: String,
     },
-    /// Done, with something that the journey can ask for.
+    /// The action succeeded with a result that the journey can read.
     Completed {
         /// Who did it.
         detail: String,
-        /// What came of it; at most [`crate::limits::FACT_BYTES`].
+        /// At most [`crate::limits::FACT_BYTES`].
         result: Value,
     },
-    /// It failed, and another attempt follows.
+    /// The attempt failed and will be retried.
     Retry {
-        /// What went wrong.
         error: String,
         /// When the next attempt is due.
         next: Time,
     },
-    /// The other side cannot now and reported so. Another attempt follows, and this one is not counted.
+    /// The receiver is temporarily unavailable. The action is retried, and this attempt is not counted.
     Deferred {
-        /// What it reported.
         error: String,
         /// When the next attempt is due.
         next: Time,
     },
     /// A frequency cap has set it aside. As with `Deferred`, the attempt is not counted.
     Postponed {
-        /// Why.
         reason: String,
         /// When the next attempt is due.
         next: Time,
     },
-    /// It failed, and none follows.
-    Failed {
-        /// What went wrong.
-        error: String,
-    },
-    /// It was not tried.
-    Skipped {
-        /// Why.
-        reason: String,
-    },
+    /// The attempt failed and will not be retried.
+    Failed { error: String },
+    /// The action was not attempted.
+    Skipped { reason: String },
 }
 
-/// Something done by hand.
+/// An operator's command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Command {
     /// Chosen once by the caller; duplicates are filtered out before they come here.
     pub id: String,
-    /// Who.
     pub actor: String,
-    /// Why.
     pub reason: String,
-    /// The visit that the giver saw; another one refuses the command.
+    /// If set, the command is refused unless the execution is still in this visit.
     pub expected_visit: Option<u32>,
-    /// What to do.
     pub what: ByHand,
 }
 
-/// What to do by hand.
+/// The operation that a [`Command`] performs.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ByHand {
-    /// Move to a stage: leaving and entering actions run.
+    /// Moves to a stage, running the `leave` and `enter` actions.
     Override {
         /// The stage.
         to: String,
@@ -160,23 +143,21 @@ pub enum ByHand {
     },
     /// Continue on another version. This needs both versions, so [`migrate`] decides it.
     Migrate(Box<Migration>),
-    /// Nothing moves until it is resumed.
+    /// Suspends the execution until it is resumed.
     Hold,
-    /// It goes on.
     Resume,
-    /// It ends, `stopped`; no actions run.
+    /// Ends the execution as `stopped`, without running any actions.
     Stop {
-        /// With which outcome.
         outcome: Option<String>,
     },
-    /// A failed action is owed again: it gets a new row of attempts.
+    /// Makes a failed action pending again, with a new series of attempts.
     RetryAction {
         /// The number of the action.
         action: u64,
-        /// Whether the receiver is to see a new idempotency key, for one that remembers the old one as done.
+        /// Whether to use a new idempotency key, in case the receiver has recorded the old one as processed.
         new_key: bool,
     },
-    /// A failed action is not wanted any more.
+    /// Abandons a failed action.
     SkipAction {
         /// The number of the action.
         action: u64,
@@ -188,28 +169,28 @@ pub enum ByHand {
     },
     /// Skips every failed action.
     SkipFailed,
-    /// Somebody takes a task, or gives it back.
+    /// Assigns or releases a task.
     ClaimTask {
         /// The number of the action.
         action: u64,
-        /// Who has it from now on; empty: nobody.
+        /// The new assignee, or empty to release the task.
         to: String,
     },
-    /// A task is done, or cannot be.
+    /// Completes a task, or marks it as failed.
     CompleteTask {
         /// The number of the action.
         action: u64,
-        /// What came of it, or why it cannot be done.
+        /// The task's result, or the reason why it failed.
         result: Result<Value, String>,
         /// The person's notes; may be empty.
         notes: String,
     },
-    /// The incident has been looked at, whatever it is of; failed actions are skipped.
+    /// Clears the incident, whatever its cause, and skips any failed actions.
     ClearIncident,
 }
 
 impl ByHand {
-    /// The word for it, as records name it: `override`, `retry_action` …
+    /// The stored name, such as `override` or `retry_action`.
     pub fn word(&self) -> &'static str {
         match self {
             ByHand::Override { .. } => "override",
@@ -225,7 +206,7 @@ impl ByHand {
         }
     }
 
-    /// Whether it concerns an action or an incident and nothing else: that may be done after the execution has ended.
+    /// Whether the command is allowed on an ended execution, because it affects only an action or an incident.
     pub fn may_follow_the_end(&self) -> bool {
         match self {
             ByHand::RetryAction { .. }
@@ -244,12 +225,12 @@ impl ByHand {
     }
 }
 
-/// When, and whether the journey lets anything move.
+/// The time and circumstances of a decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moment {
     /// The owner's clock.
     pub at: Time,
-    /// The time that the input itself gives; `at` where it gives none, or a later one.
+    /// The input's event time. Defaults to `at`, and is never later than `at`.
     pub occurred: Time,
     /// Whether the journey is held.
     pub gate: Gate,
@@ -264,7 +245,7 @@ pub struct Moment {
 }
 
 impl Moment {
-    /// A moment of the clock alone, with an open gate.
+    /// The moment for an input without an event time, in an active journey.
     pub fn now(at: Time) -> Moment {
         Moment {
             at,
@@ -277,7 +258,7 @@ impl Moment {
         }
     }
 
-    /// The moment of a signal: it occurred when it says, never later than `at`.
+    /// The moment for a signal, with its event time capped at `at`.
     pub fn of(signal: &Signal, at: Time) -> Moment {
         Moment {
             at,
@@ -307,10 +288,9 @@ impl Moment {
     }
 }
 
-/// Whether anything may move.
+/// Whether the journey's state lets its executions advance.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Gate {
-    /// Yes.
     #[default]
     Open,
     /// The journey is deactivated with `hold`.
@@ -319,11 +299,10 @@ pub enum Gate {
     Dropped,
 }
 
-/// Why a command was not taken, and what would be.
+/// Explains why a command was refused, and what would be accepted instead.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{text}")]
 pub struct Refusal {
-    /// The answer.
     pub text: String,
 }
 
@@ -337,11 +316,11 @@ impl Refusal {
 
 /// Decides one input on one execution.
 ///
-/// A signal always gives events, unless the execution has ended. A stale timer, the result of an attempt that is not
-/// the current one, a change of the customer that nothing comes of, and a release with nothing to take give none.
+/// A signal always produces events, unless the execution has ended. There are none for a stale timer, the result of a
+/// superseded attempt, a customer change that triggers nothing, or a release with nothing to do.
 ///
 /// # Errors
-/// Only for commands: what was asked cannot be done, and what would be accepted.
+/// The input is a command that cannot be carried out. Other inputs never fail.
 pub fn decide(
     compiled: &Compiled,
     state: &Execution,
@@ -397,7 +376,7 @@ pub fn decide_and_evolve(
     Ok((deciding.events, deciding.state))
 }
 
-/// A decision being made: the state as it becomes with every event.
+/// Collects the events of one decision, applying each to a working copy of the state.
 pub(crate) struct Deciding<'a> {
     pub compiled: &'a Compiled,
     pub customer: &'a Customer,
@@ -415,7 +394,7 @@ pub(crate) struct Deciding<'a> {
     changed: bool,
     /// The signal being decided may have changed the customer record, and the journey asks about it.
     customer_new: bool,
-    /// Timers that wait for a hold to end came due before what is decided now: they fire when it goes on.
+    /// Timers that came due during a hold precede this input, so they must keep their due times and fire on release.
     due_stays: bool,
     /// A timer is firing, so an ending now is not the customer's doing.
     by_timer: bool,
@@ -428,7 +407,7 @@ pub(crate) struct Deciding<'a> {
     trace: Option<TraceParent>,
 }
 
-/// An expression could not be computed: recorded, and nothing moves because of this input.
+/// An expression could not be evaluated. The incident has been recorded, and this input causes no move.
 pub(crate) struct Broken;
 
 impl<'a> Deciding<'a> {
@@ -503,7 +482,7 @@ impl<'a> Deciding<'a> {
         }
     }
 
-    /// Adds an event, and the state is what it makes of it.
+    /// Records an event and applies it to the state.
     pub(crate) fn emit(&mut self, what: EventKind) {
         self.check_departures(&what);
         let event = Event {
@@ -516,7 +495,7 @@ impl<'a> Deciding<'a> {
         self.events.push(event);
     }
 
-    /// The stage that it is in; `None` when this version has no such stage.
+    /// The current stage, or `None` if this version does not have it.
     pub(crate) fn stage(&self) -> Option<&'a Stage> {
         let compiled = self.compiled;
         compiled
@@ -534,7 +513,7 @@ impl<'a> Deciding<'a> {
         }
     }
 
-    /// Whether every given condition holds. What is unknown does not hold; what cannot be computed is an incident.
+    /// Whether all the conditions are true. An unknown result counts as false, and an error raises an incident.
     pub(crate) fn holds(
         &mut self,
         place: &str,
@@ -557,12 +536,12 @@ impl<'a> Deciding<'a> {
         Ok(true)
     }
 
-    /// Whether what comes in must wait: held by hand, held with its journey, or behind others that still wait.
+    /// Whether a new input must be queued, because the execution or its journey is held or earlier inputs are still waiting.
     pub(crate) fn must_wait(&self) -> bool {
         self.state.status == Status::Held || self.gate != Gate::Open || self.state.has_waiting()
     }
 
-    /// Whether nothing may move now.
+    /// Whether the execution cannot move, because it has ended or it or its journey is held.
     pub(crate) fn is_still(&self) -> bool {
         self.state.status != Status::Active || self.gate != Gate::Open
     }

@@ -12,9 +12,7 @@ use crate::signal::Signal;
 pub struct Start {
     /// The live version.
     pub version: u32,
-    /// The instance key.
     pub instance: Option<String>,
-    /// The run.
     pub run: u32,
     /// The number of the stage to start in.
     pub stage: usize,

@@ -19,62 +19,48 @@ pub struct Event {
     pub number: u64,
     /// The owner's clock when it was decided.
     pub at: Time,
-    /// The time that the signal itself gives; never later than `at`.
+    /// The event time, which is never later than `at`.
     pub occurred: Time,
-    /// What happened.
     pub what: EventKind,
 }
 
-/// What happened.
 #[derive(Clone, Debug, PartialEq)]
 pub enum EventKind {
     /// The execution started, with visit 1.
     Started {
-        /// The journey.
         journey: String,
-        /// Its version.
         version: u32,
         /// The customer key.
         customer: Identifier,
-        /// The instance key.
         instance: Option<String>,
-        /// The run.
         run: u32,
         /// The stage that it started in.
         stage: String,
     },
-    /// A fact was seen. `changed` says whether its value changed.
+    /// A fact was set.
     Fact {
         /// `Books.Invoice.Status`, as [`crate::compiled::FactPath`] writes it.
         path: String,
-        /// The new value.
         value: Value,
         /// Whether the value differs from the one before.
         changed: bool,
-        /// When it occurred, where that was before the execution began; otherwise it has the time of its event.
+        /// The fact's event time, if it predates the execution. Otherwise the event's own time applies.
         occurred: Option<Time>,
     },
-    /// A variable was set. `changed` as above.
+    /// A variable was set.
     Variable {
-        /// Its name.
         name: String,
-        /// The new value.
         value: Value,
         /// Whether the value differs from the one before.
         changed: bool,
     },
     /// A value was kept on a transition.
-    Kept {
-        /// Its name.
-        name: String,
-        /// The value.
-        value: Value,
-    },
+    Kept { name: String, value: Value },
     /// A pattern (`all`, `sequence`, `absent … after`) of the current visit saw one of its signals.
     Seen {
         /// The transition's place.
         place: String,
-        /// Which of the pattern's types, by its number in the list.
+        /// The index of the signal's type in the pattern.
         step: u32,
     },
     /// Partial progress of a pattern fell out of its window and was dropped.
@@ -82,7 +68,7 @@ pub enum EventKind {
         /// The transition's place.
         place: String,
     },
-    /// A move: the visit before ended and a new one began.
+    /// The execution moved to a stage, starting a new visit.
     Moved {
         /// The stage left.
         from: String,
@@ -90,7 +76,6 @@ pub enum EventKind {
         to: String,
         /// The number of the new visit.
         visit: u32,
-        /// What made it.
         cause: Cause,
     },
     /// The execution changed version. Its visit continues.
@@ -104,44 +89,38 @@ pub enum EventKind {
     TimerCancelled {
         /// The visit it belonged to.
         visit: u32,
-        /// Its place.
         place: String,
-        /// Its round.
         round: u32,
     },
     /// A timer was armed.
     TimerArmed(Timer),
-    /// A timer came due (one that does not come back unless a new one is armed).
+    /// A timer fired and was removed.
     TimerFired {
         /// The visit it belonged to; 0 for the execution's own.
         visit: u32,
-        /// Its place.
         place: String,
-        /// Its round.
         round: u32,
     },
-    /// An action is owed to the world. The event's number is the action's number.
+    /// An action was created and is pending. It is identified by this event's number.
     Action(Action),
     /// An attempt at an action failed and another will follow.
     Attempted {
-        /// The number of the event that owed it.
+        /// The number of the event that created the action.
         action: u64,
         /// How many attempts have been used up, this one included if it counts.
         attempt: u32,
-        /// What went wrong.
         error: String,
         /// When the next attempt is due.
         next: Time,
         /// Whether a frequency cap postponed it.
         postponed: bool,
     },
-    /// An action is no longer owed.
+    /// A pending action succeeded, failed or was skipped.
     Settled {
-        /// The number of the event that owed it.
+        /// The number of the event that created the action.
         action: u64,
         /// How many attempts were made.
         attempt: u32,
-        /// How it ended.
         outcome: ActionOutcome,
     },
     /// A signal concerned this execution and moved nothing.
@@ -153,7 +132,7 @@ pub enum EventKind {
     Assigned(Assigned),
     /// The goal was reached, for the first time.
     GoalReached {
-        /// Whether within its window.
+        /// Whether the goal was reached within its window.
         within: bool,
         /// The goal's stage; `None` below feature level 9.
         stage: Option<String>,
@@ -162,7 +141,6 @@ pub enum EventKind {
     Credited {
         /// The split's name.
         split: String,
-        /// The group.
         group: String,
         /// The version that assigned it.
         version: u32,
@@ -190,66 +168,50 @@ pub enum EventKind {
     },
     /// `stalled_after` passed: the flag is set until the visit ends.
     Stalled,
-    /// Something went wrong that a person should look at; it caused no move.
+    /// A problem that needs a person's attention. It causes no move.
     Incident {
-        /// Where in the journey.
         place: String,
-        /// What went wrong.
         message: String,
-        /// The number of the action, where it is one that failed.
+        /// The number of the failed action, if that is the cause.
         action: Option<u64>,
     },
     /// An incident is over.
     IncidentCleared {
         /// The number of its event.
         incident: u64,
-        /// Who and why, when by hand; otherwise its cause is gone.
+        /// Set if it was cleared manually, rather than because its cause went away.
         by: Option<By>,
     },
     /// A failed action gets a new series of attempts. One that was never rendered is replaced by the action that follows.
     Retried {
-        /// The number of the event that owed it first.
+        /// The number of the event that created the action.
         action: u64,
         /// Whether the idempotency key changes to use this event's number.
         new_key: bool,
-        /// Who and why.
         by: By,
     },
-    /// A task is somebody's, or nobody's any more.
+    /// A task was assigned or released.
     Claimed {
-        /// The number of the event that owed it.
+        /// The number of the event that created the action.
         action: u64,
-        /// Who has it; empty: nobody.
+        /// The new assignee, or empty to release the task.
         to: String,
-        /// Who says so, and why.
         by: By,
     },
     /// A failed action was abandoned, manually or because too many failed actions were stored.
     Skipped {
-        /// The number of the event that owed it first.
+        /// The number of the event that created the action.
         action: u64,
-        /// Who and why.
         by: By,
     },
-    /// An operator holds the execution: nothing moves, signals wait.
-    Held {
-        /// Who.
-        actor: String,
-        /// Why.
-        reason: String,
-    },
-    /// An operator lets it go on.
-    Resumed {
-        /// Who.
-        actor: String,
-        /// Why.
-        reason: String,
-    },
-    /// A signal was not taken: the queue of a held execution is full.
+    /// An operator put the execution on hold. Signals are queued until it is resumed.
+    Held { actor: String, reason: String },
+    /// An operator ended the hold.
+    Resumed { actor: String, reason: String },
+    /// A signal was refused, for example because a held execution's queue is full.
     Refused {
         /// The signal's type.
         kind: String,
-        /// Why.
         reason: String,
     },
     /// A signal waits for the hold to end.
@@ -260,20 +222,16 @@ pub enum EventKind {
     TimerWaits {
         /// The visit it belonged to; 0 for the execution's own.
         visit: u32,
-        /// Its place.
         place: String,
-        /// Its round.
         round: u32,
     },
     /// The execution ended.
     Ended {
-        /// How.
         status: Status,
         /// The stage that it was in.
         stage: String,
-        /// With which outcome.
         outcome: Option<String>,
-        /// Who and why, when by hand.
+        /// Set if an operator ended the execution.
         by: Option<By>,
         /// Whether a timer ended it before it converted or reached its goal; `None` below feature level 9.
         lapsed: Option<bool>,
@@ -293,16 +251,14 @@ pub struct Inherited {
     pub signal_times: Vec<Time>,
 }
 
-/// Who did something by hand, and why.
+/// The author of a manual operation, and their reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct By {
-    /// Who.
     pub actor: String,
-    /// Why.
     pub reason: String,
 }
 
-/// What made a move.
+/// The cause of a move.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cause {
     /// A transition taken by a signal.
@@ -310,12 +266,12 @@ pub enum Cause {
         /// The transition's place.
         place: String,
     },
-    /// A transition that needs no signal: its condition came to hold.
+    /// An automatic transition whose condition became true.
     Condition {
         /// The transition's place.
         place: String,
     },
-    /// A transition opened by time: absence, delay, `at`.
+    /// A timed transition, such as `absent`, `after` or `at`.
     Timer {
         /// The transition's place.
         place: String,
@@ -330,12 +286,12 @@ pub enum Cause {
         /// The group's place.
         place: String,
     },
-    /// By hand.
+    /// A manual move.
     Override(By),
 }
 
 impl Cause {
-    /// The place of the transition or deadline; empty: by hand.
+    /// The place of the transition or deadline; empty for a manual move.
     pub fn place(&self) -> &str {
         match self {
             Cause::Signal { place }
@@ -348,18 +304,17 @@ impl Cause {
     }
 }
 
-/// An action owed to the world, rendered: nothing more is needed to do it.
+/// A rendered action, which can be performed without the journey's definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Action {
     /// Its place in the journey: `stage/offered/enter/0`.
     pub place: String,
-    /// What it does.
     pub kind: ActionKind,
-    /// For whom or what: the endpoint of a webhook; empty where the kind has none.
+    /// The recipient, such as a webhook's endpoint; empty if the kind has none.
     pub to: String,
     /// The rendered body as JSON; at most 64 KiB.
     pub body: Vec<u8>,
-    /// The name under which its result becomes the fact `action.<name>.status`, where it is awaited.
+    /// The `await` name, under which the outcome becomes the fact `action.<name>.status`.
     pub awaited: Option<String>,
     /// Part of its idempotency key. A restored execution uses event numbers again, and this tells its actions from the
     /// different ones that had those numbers before. `None` for actions decided below feature level 8.
@@ -381,17 +336,13 @@ impl Action {
 /// How an action ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ActionOutcome {
-    /// Done.
     Done {
-        /// The response of the other side, in short (`200`).
+        /// A summary of the receiver's response, such as `200`.
         detail: String,
     },
-    /// Given up: kept, until it is retried or skipped by hand.
-    Failed {
-        /// Why.
-        error: String,
-    },
-    /// Not tried.
+    /// No more attempts follow. The action is kept until it is retried or skipped manually.
+    Failed { error: String },
+    /// The action was not attempted.
     Skipped {
         /// Why (`not connected`).
         reason: String,

@@ -12,7 +12,7 @@ use crate::time::Time;
 use std::collections::BTreeMap;
 
 impl Execution {
-    /// The state that a first event makes; `None` when the event is no start.
+    /// Creates the initial state from a `Started` event; `None` for any other event.
     pub fn begin(event: &Event) -> Option<Execution> {
         let EventKind::Started {
             journey,
@@ -64,7 +64,7 @@ impl Execution {
         })
     }
 
-    /// The state after a whole timeline; `None` when it is empty or does not begin with a start.
+    /// Rebuilds the state from a timeline; `None` unless its first event is `Started`.
     pub fn replay<'a>(events: impl IntoIterator<Item = &'a Event>) -> Option<Execution> {
         let mut events = events.into_iter();
         let mut state = Execution::begin(events.next()?)?;
@@ -74,18 +74,17 @@ impl Execution {
         Some(state)
     }
 
-    /// Whether it has ended.
     pub fn is_ended(&self) -> bool {
         !matches!(self.status, Status::Active | Status::Held)
     }
 
-    /// Whether something that waited for a hold to end is there: signals or due timers.
+    /// Whether any signals or due timers from a hold are still queued.
     pub fn has_waiting(&self) -> bool {
         !self.waiting.is_empty() || self.timers.iter().any(|t| t.waits)
     }
 }
 
-/// Makes of a state what it is after one event.
+/// Applies one event to the state.
 pub fn evolve(state: &mut Execution, event: &Event) {
     state.next = event.number.saturating_add(1);
     let stamp = Stamp {
@@ -93,7 +92,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         occurred: event.occurred,
     };
     match &event.what {
-        // The first event makes the state (`begin`); met again it changes nothing.
+        // `Execution::begin` handles `Started`.
         EventKind::Started { .. } | EventKind::Unmatched { .. } | EventKind::Refused { .. } => {}
         EventKind::Fact {
             path,
@@ -115,7 +114,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             state.kept.insert(name.clone(), value.clone());
         }
         EventKind::Seen { place, step } => {
-            // What a pattern saw also ends the wait of an absence at the same place.
+            // The signal also cancels the timer of an `absent` trigger at this place.
             let visit = state.visit.number;
             state
                 .timers
@@ -144,7 +143,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
             state.timers.retain(|t| t.visit == 0);
             state.overdue = false;
             state.stalled = false;
-            // Who moved it by hand has looked at it.
+            // A manual move implies that someone has dealt with the incident.
             if matches!(cause, Cause::Override(_)) {
                 state.incident = None;
             }
@@ -301,7 +300,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
                 .as_ref()
                 .is_some_and(|i| i.number == *incident)
             {
-                // what failed before and is not settled is seen again
+                // An earlier failure that is still unresolved becomes the incident again.
                 state.incident = state.failed.last().map(|failed| Incident {
                     number: event.number,
                     place: failed.action.place.clone(),
@@ -382,7 +381,7 @@ fn owe(state: &mut Execution, number: u64, at: Time, action: &Action) {
     });
 }
 
-/// What was owed is not any more, and is kept for a user to look at.
+/// Moves a pending action to the failed list.
 fn fail(state: &mut Execution, number: u64, attempts: u32, error: &str, at: Time) {
     while let Some(place) = state.owed.iter().position(|o| o.number == number) {
         let owed = state.owed.remove(place);
@@ -399,7 +398,7 @@ fn fail(state: &mut Execution, number: u64, attempts: u32, error: &str, at: Time
     }
 }
 
-/// What failed is owed again, in the place that its number gives it: what its list still has to do comes after it.
+/// Makes a failed action pending again. It is inserted by number, so it still precedes the rest of its list.
 fn retry(state: &mut Execution, number: u64, new_key: Option<u64>) {
     while let Some(place) = state.failed.iter().position(|f| f.number == number) {
         let failed = state.failed.remove(place);
@@ -424,7 +423,7 @@ fn retry(state: &mut Execution, number: u64, new_key: Option<u64>) {
     }
 }
 
-/// The incident of a failed action is resolved when none is left that failed or is tried again by hand.
+/// Clears a failed action's incident once no action is failed or being retried manually.
 fn resolve(state: &mut Execution) {
     let left = !state.failed.is_empty() || state.owed.iter().any(|o| o.before > 0);
     if !left {

@@ -18,10 +18,9 @@ pub use crate::notes::VARIABLE_SINCE;
 )]
 #[strum(serialize_all = "lowercase")]
 pub enum Status {
-    /// It moves.
     #[default]
     Active,
-    /// An operator holds it.
+    /// An operator has put it on hold.
     Held,
     /// It reached an end stage.
     Completed,
@@ -34,7 +33,7 @@ pub enum Status {
 }
 
 impl Status {
-    /// The word for it: `active`, `held` …
+    /// The name in the API, such as `active` or `held`.
     pub fn word(self) -> &'static str {
         self.into()
     }
@@ -43,13 +42,11 @@ impl Status {
 /// One customer's run of one journey.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Execution {
-    /// The journey.
     pub journey: String,
     /// The version it is on.
     pub version: u32,
     /// The customer key.
     pub customer: Identifier,
-    /// The instance key.
     pub instance: Option<String>,
     /// The run's number at its current customer.
     pub run: u32,
@@ -57,7 +54,6 @@ pub struct Execution {
     pub origin: Option<Box<Origin>>,
     /// The number of the next event.
     pub next: u64,
-    /// Its status.
     pub status: Status,
     /// The outcome, once ended with one.
     pub outcome: Option<String>,
@@ -77,17 +73,17 @@ pub struct Execution {
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
     /// Armed timers, in the order they were armed.
     pub timers: Vec<Timer>,
-    /// Actions not yet settled, in order.
+    /// Pending actions, in order.
     pub owed: Vec<Owed>,
-    /// Actions that failed and were neither retried nor skipped by hand, in the order in which they failed; at most
-    /// [`crate::limits::FAILED_ACTIONS`]. They keep an ended execution in memory: a user has to look at them.
+    /// Failed actions that have not been retried or skipped, oldest first; at most [`crate::limits::FAILED_ACTIONS`]. They
+    /// keep an ended execution in memory until someone resolves them.
     pub failed: Vec<Failed>,
     /// A stage deadline of the current visit has passed.
     pub overdue: bool,
     /// The current visit lasts longer than `stalled_after`.
     pub stalled: bool,
-    /// The latest unresolved incident. One of a failed action is resolved when every failed action is settled: done after
-    /// a retry, or skipped. Any is resolved by an override, by hand, and when its cause is gone.
+    /// The latest unresolved incident. It is cleared manually, by an override, or when its cause goes away. For a failed
+    /// action, that is when every failed action has been retried successfully or skipped.
     pub incident: Option<Incident>,
     /// When the goal was reached, whether in time or late.
     pub goal: Option<Time>,
@@ -95,13 +91,13 @@ pub struct Execution {
     pub goal_in_time: Option<bool>,
     /// The experiments that this run counts in.
     pub experiments: Vec<Assigned>,
-    /// Who holds it and why, while held.
+    /// Who put the execution on hold, and why.
     pub hold: Option<By>,
     /// Signals that wait for the hold to end, in order.
     pub waiting: Vec<Signal>,
 }
 
-/// Two times of one moment.
+/// When something was processed, and when it occurred.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Stamp {
     /// The owner's clock.
@@ -115,7 +111,6 @@ pub struct Stamp {
 pub struct Visit {
     /// 1, 2, 3 … within the execution.
     pub number: u32,
-    /// The stage.
     pub stage: String,
     /// When it began.
     pub began: Stamp,
@@ -172,29 +167,27 @@ impl Execution {
 /// The value of a fact.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fact {
-    /// The value.
     pub value: Value,
-    /// The event time of the signal that brought it.
+    /// The event time of the signal that set it.
     pub occurred: Time,
-    /// The number of the event that brought it: orders facts of equal event time.
+    /// The number of the event that set it, which breaks ties between equal event times.
     pub position: u64,
 }
 
 /// One signal that a pattern has seen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecentSignal {
-    /// Which of the pattern's types.
+    /// The index of the signal's type in the pattern.
     pub step: u32,
-    /// When (`at`).
+    /// When the signal was processed.
     pub at: Time,
 }
 
-/// What a timer is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum TimerKind {
-    /// A transition that opens when something stayed away.
+    /// An `absent` or `idle` transition.
     Absent,
-    /// A transition that opens after a delay or at a time.
+    /// An `after` or `at` transition.
     Delay,
     /// A repeated action.
     Repeat,
@@ -213,7 +206,6 @@ pub enum TimerKind {
 pub struct Timer {
     /// The visit it belongs to; 0 for the execution's own. A timer of another visit is stale.
     pub visit: u32,
-    /// What it is for.
     pub kind: TimerKind,
     /// Its place in the journey.
     pub place: String,
@@ -221,36 +213,35 @@ pub struct Timer {
     pub due: Time,
     /// 1, 2, 3 … for repeats; the position in `by` for reminders; 1 otherwise.
     pub round: u32,
-    /// Came due while the execution was held; fires when it is let go.
+    /// Whether the timer came due during a hold, and fires on release.
     pub waits: bool,
-    /// How many signals waited when this timer began to wait and still do: they go first. 0 unless `waits`.
+    /// The number of queued signals that must be released before this timer; 0 unless `waits`.
     pub behind: u32,
     /// Set if imported history armed it and it was already overdue: the past time at which it fires, without actions.
     /// The scheduler never fires such a timer; see [`crate::owed::next_replay`].
     pub replay_at: Option<Time>,
 }
 
-/// An action not yet settled.
+/// A pending action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Owed {
-    /// The number of the event that made it.
+    /// The number of the event that created the action.
     pub number: u64,
-    /// The number of the event that gave it its idempotency key: the same, unless a retry by hand asked for a new one.
+    /// The event number in its idempotency key. Equals `number` unless a manual retry asked for a new key.
     pub key: u64,
-    /// What to do.
     pub action: Action,
-    /// Attempts that failed so far, in all.
+    /// The total number of failed attempts.
     pub attempts: u32,
-    /// How many of those were made before it was last retried by hand; 0: it never was.
+    /// The value of `attempts` at the last manual retry, or 0.
     pub before: u32,
-    /// When the next attempt is due; `None`: at once.
+    /// When the next attempt is due; `None` means immediately.
     pub next: Option<Time>,
     /// When an action for an endpoint was decided, which orders changes to one record across executions. `None` for other
     /// kinds, after a manual retry, and below feature level 8.
     pub decided: Option<Time>,
     /// When a frequency cap first postponed it.
     pub postponed: Option<Time>,
-    /// Whose task it is.
+    /// The assignee, if the action is a task.
     pub claimed: Option<String>,
     /// Where it was created, if the execution has been migrated since.
     pub carried: Option<Box<Carried>>,
@@ -269,18 +260,17 @@ pub struct Unrendered {
     pub lacks_value: bool,
 }
 
-/// An action that failed: no attempt follows by itself.
+/// An action that has failed and will not be retried automatically.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Failed {
-    /// The number of the event that made it: its name in a command.
+    /// The number of the event that created it, by which commands refer to it.
     pub number: u64,
-    /// The number of the event that gave it its idempotency key.
+    /// The event number in its idempotency key. Equals `number` unless a manual retry asked for a new key.
     pub key: u64,
-    /// What was to be done.
     pub action: Action,
-    /// Attempts that were made, in all.
+    /// The total number of attempts.
     pub attempts: u32,
-    /// What went wrong with the last one.
+    /// The last attempt's error.
     pub error: String,
     /// When it failed (`at`).
     pub at: Time,
@@ -290,15 +280,13 @@ pub struct Failed {
     pub unrendered: Option<Box<Unrendered>>,
 }
 
-/// Something that a person should look at.
+/// A problem that needs a person's attention. It causes no move.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Incident {
     /// The number of its event.
     pub number: u64,
-    /// Where in the journey.
     pub place: String,
-    /// What went wrong.
     pub message: String,
-    /// The number of the action, where it is one that failed.
+    /// The number of the failed action, if that is the cause.
     pub action: Option<u64>,
 }

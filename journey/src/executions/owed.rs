@@ -6,19 +6,19 @@ use crate::place::Place;
 use crate::time::Time;
 use std::cell::LazyCell;
 
-/// One thing owed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect<'a> {
     /// A timer to fire when it is due.
     Timer(&'a Timer),
-    /// An action to do; [`ready`] says which may be done now.
+    /// A pending action. [`ready`] lists those that can run now.
     Action(&'a Owed),
-    /// Something waited for a hold that has ended: give [`crate::decide::Input::Release`], until this is no longer owed.
-    /// While the journey itself is held, not yet.
+    /// Inputs are queued from a hold that has ended. Unless the journey itself is held, pass
+    /// [`crate::decide::Input::Release`] until this effect disappears.
     Release,
 }
 
-/// Everything that is owed (an action that failed is not: it waits for a user to retry or skip it): timers in the order of due time, then arming; actions in order; then the release.
+/// All pending effects: timers by due time and then arming order, actions in order, and finally the release. Failed actions
+/// are not included, because they wait for a manual retry or skip.
 pub fn owed(state: &Execution) -> Vec<Effect<'_>> {
     let mut timers: Vec<&Timer> = scheduled(state).collect();
     timers.sort_by_key(|t| t.due);
@@ -30,7 +30,7 @@ pub fn owed(state: &Execution) -> Vec<Effect<'_>> {
     effects
 }
 
-/// Whether something waited for a hold that has ended.
+/// Whether inputs are still queued from a hold that has ended.
 pub fn owes_release(state: &Execution) -> bool {
     state.status == Status::Active && state.has_waiting()
 }
@@ -84,9 +84,8 @@ pub fn next_due(state: &Execution) -> Option<Time> {
     next_timer(state).map(|t| t.due)
 }
 
-/// The actions that may be done now: within one list of one decision the next waits until the one before is settled.
-/// Different lists do not wait for each other, nor do rounds of a repeat, or visits: one delivery that fails for hours
-/// holds up nothing but what the author put behind it.
+/// The actions that can run now. Those in one list of one decision run in sequence. Different lists, rounds and visits are
+/// independent, so a failing delivery blocks only the actions that the author put after it.
 pub fn ready(state: &Execution) -> impl Iterator<Item = &Owed> {
     let all = state.owed.iter();
     all.filter(|owed| predecessors(state, owed).next().is_none())

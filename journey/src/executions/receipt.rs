@@ -4,16 +4,15 @@ use crate::event::{Event, EventKind};
 use crate::execution::Status;
 use std::fmt;
 
-/// What became of a signal in one execution. What concerns the signal as a whole (`duplicate`, `no_match`) is
-/// reported by the code that delivers it.
+/// A signal's effect on one execution. The caller reports the results that apply to the whole signal, `duplicate` and
+/// `no_match`.
 #[derive(Clone, Debug, PartialEq, Eq, strum::IntoStaticStr)]
 #[strum(serialize_all = "lowercase")]
 pub enum Fate {
-    /// It moved.
     Moved {
         /// The stage before.
         from: String,
-        /// The stage in which it now rests.
+        /// The stage reached after any automatic moves.
         to: String,
         /// The stages passed through by automatic moves on the way, in order.
         via: Vec<String>,
@@ -22,7 +21,7 @@ pub enum Fate {
     Recorded,
     /// An execution started.
     Started {
-        /// The stage in which it now rests.
+        /// The stage reached after any automatic moves.
         stage: String,
         /// The stages passed through by automatic moves on the way, in order.
         via: Vec<String>,
@@ -34,14 +33,12 @@ pub enum Fate {
         /// The outcome of the rule.
         outcome: Option<String>,
     },
-    /// Nothing in it moved, and no value changed. Also where a pattern saw one of its signals or an absence ended:
-    /// the timeline shows that as what it is, not as an unmatched signal.
+    /// There was no move, and no value changed. This includes a signal that only advances a pattern or cancels an absence,
+    /// although the timeline does not show that as unmatched.
     Unmatched,
-    /// It waits for a hold to end.
+    /// The signal is queued until a hold ends.
     Held,
-    /// It was not taken.
     Refused {
-        /// Why.
         reason: String,
     },
     /// The execution has ended, and no entry rule took the signal.
@@ -49,7 +46,7 @@ pub enum Fate {
 }
 
 impl Fate {
-    /// The word for it: `moved`, `recorded` …
+    /// The name in receipts, such as `moved` or `recorded`.
     pub fn word(&self) -> &'static str {
         self.into()
     }
@@ -83,7 +80,7 @@ impl fmt::Display for Fate {
     }
 }
 
-/// The fate of a signal, from the events that it made in one execution. No events at all: the execution had ended.
+/// Derives a signal's fate from its events in one execution. No events means that the execution had already ended.
 pub fn fate(events: &[Event]) -> Fate {
     let mut path: Vec<&String> = Vec::new();
     let mut start = None;

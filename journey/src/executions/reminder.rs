@@ -170,7 +170,7 @@ impl Reminder {
     }
 }
 
-/// Why a reminder's message that is still waiting must not be sent any more; `None` if it may, or is no reminder.
+/// The reason to withdraw a reminder's pending message; `None` if it is still valid or is not from a reminder.
 pub fn outdated(
     compiled: &Compiled,
     execution: &Execution,

@@ -8,7 +8,7 @@ use crate::migration::pins;
 use crate::time::Time;
 use crate::wait::Wait;
 
-/// The step that marks an absence whose time has passed, where the time comes from what is known. Step 0: its signal came.
+/// The step recorded when an `absent` trigger's wait on a field runs out. Step 0 means that the signal arrived.
 pub(crate) const STAYED_AWAY: u32 = 1;
 
 /// Whether one of a stage's triggers has fired, and its transition is waiting only for `when`.
@@ -54,7 +54,7 @@ pub(crate) fn satisfied(
         Trigger::Condition => true,
         Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => seen.len() >= kinds.len(),
         Trigger::Any(_) | Trigger::ByHand => false,
-        // an absence may begin again: any span that ended without its signal counts
+        // The absence can restart, and any period that ended without the signal counts.
         Trigger::Absent { after: Some(_), .. } => {
             let next = seen.iter().skip(1).map(|s| Some(s.step)).chain([None]);
             seen.iter()
@@ -71,7 +71,7 @@ pub(crate) fn satisfied(
             None => seen.is_empty() && is_over(wait, visit.began.at),
         },
         Trigger::Idle { period, .. } => is_over(period, crate::idle::since(state, place)),
-        // a time that what is known gives is marked when it has come, and may be put off afterwards
+        // A wait on a field is marked when it fires, but the field may postpone it afterwards.
         Trigger::After(wait) => {
             let due = wait.due(visit.began.at, base, scope);
             match wait.expression() {

@@ -177,7 +177,6 @@ impl Target {
 /// A customer's group in one split.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Assignment {
-    /// The group.
     pub group: String,
     /// The version that assigned it.
     pub version: u32,

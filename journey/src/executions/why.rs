@@ -24,54 +24,51 @@ mod words;
 /// Where an execution is and what could happen to it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Explanation {
-    /// The stage.
     pub stage: String,
-    /// Its status.
     pub status: Status,
     /// The outcome, once ended with one.
     pub outcome: Option<String>,
-    /// When this visit began, as its signal says (`occurred`).
+    /// The event time at which this visit began.
     pub since: Time,
     /// When that was decided (`at`); deadlines count from here.
     pub decided: Time,
     /// The number of this visit.
     pub visit: u32,
-    /// The ways out, in order of precedence.
+    /// The transitions, in order of precedence.
     pub ways: Vec<Way>,
     /// The exit rules, in order.
     pub exits: Vec<Way>,
-    /// Timers that make no move by themselves, or end or move it at a deadline: repeats, stalled, deadlines.
+    /// The timers that belong to no transition, such as repeats, `stalled_after` and deadlines.
     pub deadlines: Vec<Deadline>,
-    /// Who holds it and why.
+    /// Who put the execution on hold, and why.
     pub held: Option<By>,
     /// Signals and due timers that wait for the hold to end.
     pub waiting: usize,
-    /// Actions that are owed still, by place.
+    /// The places of the pending actions.
     pub owed: Vec<String>,
-    /// Actions that failed: each is to be retried or skipped by hand.
+    /// The failed actions, which need a manual retry or skip.
     pub failed: Vec<Failed>,
     /// The latest unresolved incident.
     pub incident: Option<Incident>,
-    /// All of it in one sentence.
+    /// A one-sentence summary.
     pub text: String,
 }
 
-/// One way out: a transition or an exit rule.
+/// The state of a transition or an exit rule.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Way {
     /// Its place in the journey.
     pub place: String,
-    /// The stage it leads to; for an exit rule, the outcome or nothing.
+    /// The target stage or, for an exit rule, the outcome if it has one.
     pub to: String,
     /// Whether it only acts. `to` is then the current stage.
     pub stays: bool,
-    /// What it waits for.
     pub waits_for: Vec<Waiting>,
     /// The parts of its `when`, each with whether it holds now.
     pub parts: Vec<ConditionPart>,
-    /// When time opens it, where time does.
+    /// When its timer fires, if it has one.
     pub opens_at: Option<Time>,
-    /// What has never arrived of that which its `when` needs: the paths, as written.
+    /// The paths that `when` reads but that have no value yet, as written.
     pub missing: Vec<String>,
     /// The missing values that arrived before the execution started.
     pub too_early: Vec<String>,
@@ -79,54 +76,51 @@ pub struct Way {
     pub is_closed: bool,
     /// Whether it acts once per visit, and has done so.
     pub is_done: bool,
-    /// The same in words.
+    /// A readable description.
     pub text: String,
 }
 
-/// One thing that a way out waits for.
+/// Something that a transition is waiting for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Waiting {
     /// A signal of this type.
     Signal {
-        /// The type.
         kind: String,
-        /// What the signal must fulfil, as written.
+        /// The condition on the signal, as written.
         where_: Option<String>,
-        /// Until when it counts, where it does so only for a time. Once past, nothing opens this way in this visit.
+        /// The end of the window, if there is one. After that, the transition cannot fire in this visit.
         until: Option<Time>,
     },
-    /// That no signal of this type comes.
+    /// A period without a signal of this type.
     Absence {
-        /// The type.
         kind: String,
-        /// Until when it must stay away; `None` while the span has not begun, or when it came.
+        /// The end of the period; `None` if it has not started, or the signal has arrived.
         until: Option<Time>,
     },
     /// A point in time.
     Time {
-        /// When; `None` when it is not known yet, or has passed without opening the way.
+        /// `None` if the time is not known yet, or passed without the transition being taken.
         at: Option<Time>,
-        /// What gives it, as written.
+        /// The duration or expression, as written.
         source: String,
     },
-    /// That its condition holds.
+    /// The transition's condition.
     Condition,
-    /// A user who moves it by hand.
+    /// A manual move.
     ByHand,
 }
 
-/// A timer that runs beside the ways out.
+/// A timer that belongs to no transition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Deadline {
     /// Its place in the journey.
     pub place: String,
-    /// What it is for.
     pub kind: TimerKind,
     /// When it is due.
     pub due: Time,
     /// The stage that it moves to, if it moves.
     pub to: Option<String>,
-    /// The same in words.
+    /// A readable description.
     pub text: String,
 }
 
@@ -135,8 +129,8 @@ pub fn why(compiled: &Compiled, state: &Execution, customer: &Customer, now: Tim
     why_after(compiled, state, customer, now, &[])
 }
 
-/// The same, with signals of the customer that came before the execution began, oldest first: of the facts that are
-/// missing, those that came too early are named.
+/// Like [`why`], but also reports the missing facts that arrived too early, given the customer's signals from before the
+/// execution started, oldest first.
 pub fn why_after(
     compiled: &Compiled,
     state: &Execution,
@@ -185,8 +179,7 @@ pub fn why_after(
     explanation
 }
 
-/// The facts that signals brought before the execution began, for which it asks and which it does not know: each with
-/// its newest time.
+/// The missing facts that arrived before the execution started, each with its latest time.
 fn came_too_early(
     compiled: &Compiled,
     state: &Execution,
@@ -347,8 +340,8 @@ impl Asking<'_> {
         };
         let seen = self.state.patterns.get(place);
         let saw = |step: usize| seen.is_some_and(|s| s.iter().any(|s| s.step as usize == step));
-        // All signals of the pattern are there: only its condition is waited for, or, where that asks about a signal, one
-        // more with which it holds.
+        // A completed pattern waits only for its condition or, if that reads the signal, for another signal that satisfies
+        // it.
         let whole = |again: &[String]| match &transition.when {
             Some(when) if when.never_holds_without("signal") => {
                 again.iter().map(|k| signal(k, None)).collect()
@@ -471,7 +464,7 @@ impl Asking<'_> {
     }
 }
 
-/// When the time of a pattern ended, where it has.
+/// When a pattern's window closed, if it has.
 pub(crate) fn past(waits_for: &[Waiting], now: Time) -> Option<Time> {
     waits_for.iter().find_map(|w| match w {
         Waiting::Signal { until, .. } => until.filter(|until| *until < now),

@@ -9,51 +9,44 @@ mod parts;
 use parts::{Field, Part};
 use std::collections::BTreeMap;
 
-/// What becomes of a part of a journey.
+/// How a part differs between two versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeKind {
-    /// It is new.
     Added,
-    /// It is gone.
     Removed,
-    /// It is another.
     Changed,
 }
 
-/// One difference.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
-    /// What it is.
     pub kind: ChangeKind,
-    /// Its place in the new text; of what is gone, in the old one.
+    /// The place in the new version or, for a removed part, in the old one.
     pub place: String,
-    /// It in a sentence.
+    /// A readable description.
     pub text: String,
 }
 
-/// One stage of either text.
+/// The changes to a stage of either version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StageChange {
     /// Its name.
     pub stage: String,
-    /// Its title.
     pub title: String,
-    /// What becomes of it; `None`: nothing.
+    /// `None` if the stage is unchanged.
     pub kind: Option<ChangeKind>,
-    /// What is different in it; nothing where it is new or gone.
+    /// Empty if the whole stage was added or removed.
     pub changes: Vec<Change>,
 }
 
-/// All differences.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Changes {
-    /// Of the journey as a whole.
+    /// Changes outside the stages.
     pub journey: Vec<Change>,
-    /// Every stage of the new text in its order, then those that are gone.
+    /// The new version's stages in order, followed by the removed ones.
     pub stages: Vec<StageChange>,
 }
 
-/// What is different in `new`; without an old one, every stage is new.
+/// Compares two versions. Without `old`, every stage counts as added.
 pub fn changes(old: Option<&Compiled>, new: &Compiled) -> Changes {
     let find = |journey: &Compiled, name: &str| journey.by_name.get(name).copied();
     let mut all = Changes::default();
@@ -117,8 +110,8 @@ fn shown(stage: &Stage, kind: Option<ChangeKind>, changes: Vec<Change>) -> Stage
     }
 }
 
-/// Where each way out of a stage, and each deadline, of `old` is found in `new`, by place. What is gone, or leads to another
-/// stage now, is missing.
+/// Maps the places of transitions and deadlines in `old` to those in `new`, omitting any that were removed or lead to a
+/// different stage.
 pub fn ways(old: &Compiled, new: &Compiled) -> BTreeMap<String, String> {
     let mut all = BTreeMap::new();
     let mut add = |before: Vec<Way<'_>>, after: Vec<Way<'_>>| {
@@ -157,14 +150,14 @@ pub(crate) fn actions_text(actions: &[crate::compiled::Action]) -> String {
     parts::does(actions).value
 }
 
-/// Where a way leads, and what it says.
+/// A transition's target stage and description.
 type Way<'a> = (&'a str, Part);
 
 /// Whether two parts belong together.
 type Alike<'a> = &'a dyn Fn(&Part, &Part) -> bool;
 
-/// Which old part each new one was: equal ones belong together, then those that agree in their first field, then in their
-/// second; and where there is one each, those two.
+/// Finds the old counterpart of each new part. Equal parts are paired first, then those with the same first field, then the
+/// same second field. If each side has only one part, those two are paired.
 fn pairs(old: &[Part], new: &[Part]) -> Vec<Option<usize>> {
     let mut of: Vec<Option<usize>> = vec![None; new.len()];
     let alike: [Alike<'_>; 4] = [

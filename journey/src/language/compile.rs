@@ -42,31 +42,30 @@ pub const MAX_TRANSITIONS: usize = 64;
 pub const MAX_VARIABLES: usize = 64;
 /// The most facts that a journey may mention.
 pub const MAX_FACTS: usize = 256;
-/// The most expressions, and the most bytes of them together: compiling them is most of the work of compiling.
+/// Limits the number of expressions, which dominate compile time.
 pub const MAX_EXPRESSIONS: usize = 4_000;
 /// See [`MAX_EXPRESSIONS`].
 pub const MAX_EXPRESSION_BYTES: usize = 128 * 1024;
 /// The most entry rules, exit rules, deadlines, repeats, or actions in one list.
 pub const MAX_LISTED: usize = 64;
 
-// Every published version is compiled again when a node starts. If a check becomes stricter, versions that it refuses cannot
-// be decided with any more ("cannot be compiled by this build"), and the executions inside them stand still. A new problem
-// needs an exception for versions that are published already, or has to be a warning.
+// The workspace's resources and settings, against which a journey is checked.
 
-/// What exists outside the text.
+/// Every published version is recompiled when a node starts, and its executions stall if that fails. A new check must
+/// therefore be a warning, or exempt versions that are already published.
 #[derive(Clone, Debug, Default)]
 pub struct Known {
-    /// The names of endpoints; `None`: offline, endpoints are not checked.
+    /// The names of the endpoints; `None` if the check is offline.
     pub endpoints: Option<BTreeSet<String>>,
     /// The definitions of the endpoints that have one.
     pub definitions: BTreeMap<String, std::sync::Arc<crate::endpoint::Definition>>,
-    /// E-mail goes nowhere: the node that checks has no relay for it.
+    /// Whether this node has no email relay.
     pub without_relay: bool,
     /// The server sends email, but has no URL for unsubscribe links.
     pub without_public_url: bool,
     /// The templates that have no unsubscribe link, even with their layout.
     pub without_unsubscribe: BTreeSet<String>,
-    /// As `endpoints`, of templates of e-mails.
+    /// The names of the email templates; `None` if the check is offline.
     pub templates: Option<BTreeSet<String>>,
     /// The names of the workspace's audiences; `None` if the check is offline.
     pub audiences: Option<BTreeSet<String>>,
@@ -74,7 +73,7 @@ pub struct Known {
     pub contact: Option<std::sync::Arc<crate::contact::ContactPolicy>>,
     /// The workspace's identity settings; `None` if linking is off or the check is offline.
     pub identity: Option<crate::linking::Settings>,
-    /// The names that signals have had; `None`: offline, names are not checked.
+    /// The signal types and fields received so far; `None` if the check is offline.
     pub seen: Option<crate::seen::Seen>,
     /// The present; `None` if dates are not checked.
     pub now: Option<crate::time::Time>,
@@ -89,9 +88,7 @@ pub struct Known {
 /// A journey without errors.
 #[derive(Debug)]
 pub struct Checked {
-    /// Ready to decide with.
     pub compiled: Compiled,
-    /// What may still be wrong with it.
     pub warnings: Vec<Problem>,
 }
 
@@ -100,8 +97,8 @@ pub struct Checked {
 pub struct Journey;
 
 impl Journey {
-    /// Reads, checks and compiles a journey, YAML or JSON, on a thread of its own with a large stack. Costs up to some
-    /// hundred milliseconds for a large text: do it when a journey is published or loaded, not while deciding.
+    /// Parses, validates and compiles a YAML or JSON journey on a separate thread with a large stack. A large one can take
+    /// hundreds of milliseconds, so call this when publishing or loading, never while deciding.
     ///
     /// ```
     /// use sojourn_journey::compile::{Journey, Known};
@@ -195,7 +192,7 @@ fn compile(text: &str, known: &Known) -> Result<Checked, Vec<Problem>> {
     }
 }
 
-/// What all parts of compiling share.
+/// The compiler's state for one journey.
 pub(crate) struct Builder<'k> {
     pub(crate) problems: Problems,
     document: &'k str,
@@ -296,7 +293,7 @@ impl<'k> Builder<'k> {
             &definition.place,
         );
         if stages.is_empty() {
-            // nothing can be entered, and code that reads a compiled journey may rely on its first stage
+            // Users of a compiled journey rely on it having a first stage.
             self.problems
                 .coded(Code::NoStages)
                 .error(&definition.place, "a journey needs at least one stage");
@@ -394,8 +391,8 @@ fn listed<T>(list: Option<&Vec<T>>) -> &[T] {
     list.map_or(&[], Vec::as_slice)
 }
 
-/// Runs `work` on a thread with a stack that the recursive parsers cannot fill with what our limits let through;
-/// `None` when it panics, or no thread can be had.
+/// Runs `work` on a thread whose stack is large enough for the recursive parsers, given our input limits. Returns `None` if
+/// it panics or the thread cannot be spawned.
 #[allow(clippy::disallowed_methods)] // the only thread of this crate: it ends before the function returns, so nothing outside sees it
 pub(crate) fn on_large_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Option<T> {
     const STACK: usize = 64 * 1024 * 1024;

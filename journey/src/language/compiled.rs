@@ -15,7 +15,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
-/// One version of one journey, ready to decide with.
+/// One compiled version of a journey.
 #[derive(Debug)]
 pub struct Compiled {
     /// The journey's name.
@@ -24,7 +24,6 @@ pub struct Compiled {
     pub workspace: String,
     /// Its title, or its name.
     pub title: String,
-    /// What it is for.
     pub description: String,
     /// Stages in the author's order. Executions start in the first, unless their entry rule names another.
     pub stages: Vec<Stage>,
@@ -34,7 +33,6 @@ pub struct Compiled {
     pub entry: Vec<CompiledEntry>,
     /// Exit rules, in order.
     pub exit: Vec<Exit>,
-    /// The goal.
     pub goal: Option<Goal>,
     /// Journey deadlines, in order.
     pub deadlines: Vec<Deadline>,
@@ -42,11 +40,11 @@ pub struct Compiled {
     pub on_move: Vec<Action>,
     /// Order of precedence of identifier names.
     pub identify_by: Vec<String>,
-    /// What tells one instance from another.
+    /// Distinguishes a customer's instances of the journey, such as their orders.
     pub instance_key: Option<Expression>,
     /// Whether and when a customer may enter again.
     pub reentry: Reentry,
-    /// How long before its start facts count for an execution; nothing: not at all.
+    /// How long before an execution starts its facts may have arrived. Zero disables this.
     pub lookback: Span,
     /// Variables, in order.
     pub variables: Vec<Variable>,
@@ -62,13 +60,12 @@ pub struct Compiled {
     pub facts: Facts,
     /// The features that the text uses. Publishing requires the cluster to have all of them.
     pub features: BTreeSet<Feature>,
-    /// Whether what is known of the customer can wake an execution: a condition that is tried without a signal, an exit
-    /// rule without a signal, a time or a variable asks about `customer`. Where not, a change of the customer record costs
-    /// nothing.
+    /// Whether `customer` is read by a wait, a variable, or a condition or exit rule that needs no signal. If not, changes to
+    /// the customer record skip this journey's executions.
     pub wakes_on_customer: bool,
     /// Whether it was compiled without Liquid but has tags, which it sends as they are written.
     pub has_literal_tags: bool,
-    /// What its evaluations have in common.
+    /// The settings shared by all its expressions.
     pub base: crate::expr::Base,
 }
 
@@ -91,7 +88,6 @@ impl Compiled {
             || (!object.is_empty() && self.facts.paths.iter().any(is_of))
     }
 
-    /// All its actions.
     pub fn actions(&self) -> impl Iterator<Item = &Action> {
         let stages = self.stages.iter().flat_map(|stage| {
             let lists = stage.enter.iter().chain(&stage.leave);
@@ -108,7 +104,7 @@ impl Compiled {
             .chain(stages)
     }
 
-    /// From when on facts count, in words.
+    /// Describes how far back facts count.
     pub(crate) fn counts_from(&self) -> String {
         if self.lookback == Span(0) {
             return "facts count from the start of the execution; use `lookback` to include earlier ones"
@@ -170,24 +166,18 @@ impl Stage {
     }
 }
 
-/// One stage.
 #[derive(Debug)]
 pub struct Stage {
-    /// Its name.
     pub name: String,
     /// Its title, or its name.
     pub title: String,
-    /// What it is for.
     pub description: String,
     /// The application that it belongs to, or an empty string.
     pub application: String,
     /// The outcome, when it is an end.
     pub end: Option<String>,
-    /// Actions on entering.
     pub enter: Vec<Action>,
-    /// Actions on leaving.
     pub leave: Vec<Action>,
-    /// Repeated actions.
     pub repeats: Vec<Repeat>,
     /// Actions that run before a date.
     pub reminders: Vec<Reminder>,
@@ -195,7 +185,7 @@ pub struct Stage {
     pub stalled_after: Option<Wait>,
     /// Stage deadlines, in order.
     pub deadlines: Vec<Deadline>,
-    /// Ways out, in order of precedence.
+    /// The transitions, in order of precedence.
     pub transitions: Vec<Transition>,
     /// Its split, if it is a split stage.
     pub split: Option<Split>,
@@ -208,15 +198,13 @@ pub struct Transition {
     pub place: String,
     /// The number of the next stage; `None` if it acts and stays.
     pub to: Option<usize>,
-    /// What may open it.
     pub trigger: Trigger,
-    /// Tests each signal of the trigger by itself.
+    /// A condition on each of the trigger's signals.
     pub where_: Option<Expression>,
-    /// Tests what is known.
+    /// A condition on the current state.
     pub when: Option<Expression>,
     /// Values to keep, by name.
     pub keep: Vec<(String, Expression)>,
-    /// Actions of the transition.
     pub actions: Vec<Action>,
     /// Whether it is the fallback for the stage's conditions. Its trigger is then [`Trigger::Condition`], without `when`.
     pub otherwise: bool,
@@ -233,14 +221,13 @@ impl Transition {
     }
 }
 
-/// What may open a transition.
+/// The event that fires a transition.
 #[derive(Debug)]
 pub enum Trigger {
     /// Any of these signal types.
     Any(Vec<String>),
-    /// All of these signal types in any order, within a time of the first of them.
+    /// All of these signal types, in any order.
     All {
-        /// The types.
         kinds: Vec<String>,
         /// The `where` of each entry.
         filters: Vec<Option<Expression>>,
@@ -256,29 +243,26 @@ pub enum Trigger {
         /// Counted from the start of the visit.
         within: Option<Wait>,
     },
-    /// This signal type did not come within a time.
+    /// No signal of this type arrives within a period.
     Absent {
-        /// The type that must stay away.
         kind: String,
-        /// The span starts at this signal, not at the visit.
+        /// If set, the period starts with this signal instead of with the visit.
         after: Option<String>,
-        /// The span.
         within: Wait,
     },
     /// None of these signal types came for a period, which starts with the visit and again with each of them.
     Idle {
         /// The types that count as activity.
         kinds: Vec<String>,
-        /// The period.
         period: Wait,
     },
     /// A delay from the start of the visit.
     After(Wait),
-    /// A point in time that an expression gives when the visit begins (and again when what it asks about changes).
+    /// A time that is computed when the visit starts, and again whenever its inputs change.
     At(Expression),
-    /// The condition alone: tried after every move and every change of a fact, a variable or the customer.
+    /// No trigger. The condition is evaluated after every move, and whenever a fact, a variable or the customer changes.
     Condition,
-    /// By hand only.
+    /// Only a manual move takes the transition.
     ByHand,
 }
 
@@ -305,16 +289,15 @@ impl Trigger {
     }
 }
 
-/// One entry rule.
 #[derive(Debug)]
 pub struct CompiledEntry {
     /// `entry/0`.
     pub place: String,
     /// Any of these types.
     pub on: Vec<String>,
-    /// Tests the signal.
+    /// A condition on the signal.
     pub where_: Option<Expression>,
-    /// Tests what is known.
+    /// A condition on the current state.
     pub when: Option<Expression>,
     /// The number of the stage to start in.
     pub stage: usize,
@@ -380,18 +363,17 @@ pub struct EntryCap {
     pub counter: String,
 }
 
-/// One exit rule.
 #[derive(Debug)]
 pub struct Exit {
     /// `exit/0`.
     pub place: String,
-    /// Any of these types; empty: tried at entry and whenever a fact, a variable or the customer changed.
+    /// Any of these signal types. If empty, the rule is evaluated on entry and whenever a fact, a variable or the customer
+    /// changes.
     pub on: Vec<String>,
-    /// Tests the signal.
+    /// A condition on the signal.
     pub where_: Option<Expression>,
-    /// Tests what is known.
+    /// A condition on the current state.
     pub when: Option<Expression>,
-    /// The outcome.
     pub outcome: Option<String>,
 }
 
@@ -411,7 +393,7 @@ pub struct Deadline {
     pub place: String,
     /// From the start of the visit (or execution).
     pub after: Wait,
-    /// What to do when it passes.
+    /// The actions to run when the deadline passes.
     pub escalate: Vec<Action>,
     /// The stage to move to.
     pub to: Option<usize>,
@@ -422,13 +404,11 @@ pub struct Deadline {
 pub struct Repeat {
     /// `stage/offered/repeat/0`.
     pub place: String,
-    /// The rhythm.
     pub every: Wait,
-    /// How often at most.
+    /// The maximum number of rounds.
     pub at_most: Option<u32>,
     /// A round is skipped unless this is true when it is due.
     pub when: Option<Expression>,
-    /// What to do.
     pub actions: Vec<Action>,
 }
 
@@ -437,13 +417,12 @@ pub struct Repeat {
 pub struct Action {
     /// `stage/offered/enter/0`.
     pub place: String,
-    /// What it does.
     pub kind: ActionKind,
-    /// For whom or what.
+    /// The recipient or endpoint.
     pub to: Option<Template>,
-    /// Everything else that the author gave, with templates where there are texts.
+    /// The action's other keys, with strings compiled as templates.
     pub body: Body,
-    /// The name under which its result becomes a fact, where it is awaited.
+    /// The `await` name, under which the outcome becomes the fact `action.<name>.status`.
     pub awaited: Option<String>,
     /// When it may be sent, if it is a message.
     pub options: crate::contact::message::MessageOptions,
@@ -458,35 +437,27 @@ pub enum Body {
     Text(Template),
     /// HTML with templates, whose values are texts.
     Html(Template),
-    /// A list.
     List(Vec<Body>),
-    /// A map.
     Map(BTreeMap<String, Body>),
 }
 
 /// A variable of the journey.
 #[derive(Debug)]
 pub struct Variable {
-    /// Its name.
     pub name: String,
-    /// What it may hold.
     pub kind: VariableKind,
-    /// Where it comes from, if it follows signals.
+    /// The expression that updates the variable, if any.
     pub from: Option<Expression>,
 }
 
-/// What a variable may hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VariableKind {
-    /// Text.
     Text,
     /// A whole or other number.
     Number,
-    /// True or false.
     Bool,
     /// A point in time (RFC 3339 in data).
     Time,
-    /// Anything.
     Any,
 }
 
@@ -495,16 +466,13 @@ pub enum VariableKind {
 pub enum Reentry {
     /// Once only.
     Never,
-    /// When the run before has ended, and this long after its end.
-    AfterExit {
-        /// How long after.
-        wait: Span,
-    },
-    /// At any time, beside the active runs.
+    /// After the previous run has ended and `wait` has passed.
+    AfterExit { wait: Span },
+    /// At any time, even while other runs are active.
     Concurrent,
 }
 
-/// Which facts a journey wants, by signal type.
+/// The facts that a journey reads.
 #[derive(Debug, Default)]
 pub struct Facts {
     /// Paths wanted, in the form that [`FactPath`] writes.
@@ -585,7 +553,7 @@ fn is_plain(segment: &str) -> bool {
             .all(|c| c.is_ascii_alphanumeric() || c == '_')
 }
 
-/// The segment as a JSON text, which is also a CEL text.
+/// Quotes the segment as a JSON string, which is also valid CEL.
 fn quote(segment: &str) -> String {
     serde_json::Value::from(segment).to_string()
 }

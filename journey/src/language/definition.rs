@@ -14,7 +14,7 @@ pub(crate) use scalar::{
 use schemars::JsonSchema;
 use split::Percent;
 
-/// Makes a type of a map: its fields, its JSON Schema and its reader.
+/// Defines a struct for a YAML map, with its JSON Schema and its reader.
 macro_rules! document {
     ($(#[doc = $about:literal])* $name:ident, $what:literal $(, needs $($needed:literal)or+)? {
         $( $(#[doc = $doc:literal])* $key:literal $field:ident: $type:ty, )*

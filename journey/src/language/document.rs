@@ -20,22 +20,20 @@ pub const MAX_DEPTH: usize = 64;
 /// The most values and keys that it may have.
 pub const MAX_VALUES: usize = 100_000;
 
-/// A value with its place.
+/// A value with its source location.
 #[derive(Clone, Debug)]
 pub struct Node {
     /// The line, from 1.
     pub line: u32,
     /// The column, from 1, in characters.
     pub column: u32,
-    /// The column at which the characters of a text begin, where the document has them as they are.
+    /// The column where a string's content starts, if it appears verbatim in the document.
     pub inner: Option<u32>,
-    /// What the document says here, where it is a plain word or number: `no`, `1.10`.
+    /// The source text of an unquoted scalar, such as `no` or `1.10`.
     pub plain: Option<String>,
-    /// The value.
     pub kind: Kind,
 }
 
-/// What a node is.
 #[derive(Clone, Debug)]
 pub enum Kind {
     /// Nothing, `~` or `null`.
@@ -48,18 +46,15 @@ pub enum Kind {
     Double(f64),
     /// A whole number beyond 64 bits.
     TooLarge,
-    /// A text.
     Text(String),
-    /// A list.
     List(Vec<Node>),
     /// A map in the order of the document, repeated keys included.
     Map(Vec<(Key, Node)>),
 }
 
-/// A key with its place.
+/// A map key with its source location.
 #[derive(Clone, Debug)]
 pub struct Key {
-    /// Its text.
     pub name: String,
     /// The line, from 1.
     pub line: u32,
@@ -67,19 +62,18 @@ pub struct Key {
     pub column: u32,
 }
 
-/// Why a text is no document, and where.
+/// A syntax error with its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unreadable {
     /// The line, from 1.
     pub line: u32,
     /// The column, from 1.
     pub column: u32,
-    /// What is wrong.
     pub message: String,
 }
 
 impl Node {
-    /// What the node is, as an error text names it.
+    /// The type's name for error messages.
     pub fn describe(&self) -> &'static str {
         match self.kind {
             Kind::Null => "nothing",
@@ -92,7 +86,7 @@ impl Node {
         }
     }
 
-    /// The value as data has it.
+    /// Converts the node to a [`Value`].
     pub(crate) fn value(self) -> Result<Value, String> {
         Ok(match self.kind {
             Kind::Null => Value::Null,
@@ -120,7 +114,7 @@ impl Node {
     }
 }
 
-/// Reads a text.
+/// Parses a YAML or JSON document.
 ///
 /// # Errors
 /// If the text is not YAML, exceeds a limit of this module, or uses aliases, anchors or several documents.
@@ -158,7 +152,7 @@ pub fn no_break_space(text: &str) -> Option<Unreadable> {
     })
 }
 
-/// How plain words and numbers are read, wherever we read YAML: `no` and `007` are texts.
+/// Sets the rules for unquoted scalars that all our YAML parsers share: `no` and `007` are strings.
 pub(crate) fn scalars(options: &mut serde_saphyr::Options) {
     options.strict_booleans = true;
     options.leading_zero_numbers_as_strings = true;
@@ -178,7 +172,7 @@ fn options() -> serde_saphyr::Options {
     budget.flow_nesting_limit = MAX_DEPTH;
     let mut options = serde_saphyr::Options::default();
     options.budget = Some(budget);
-    // keys are compared here, so that every repeated one is named
+    // We check for duplicate keys ourselves, in order to report all of them.
     options.duplicate_keys = serde_saphyr::options::DuplicateKeyPolicy::PassThrough;
     options.merge_keys = serde_saphyr::options::MergeKeyPolicy::AsOrdinary;
     options.reject_unsupported_tags = true;
@@ -231,7 +225,7 @@ fn unreadable(error: &serde_saphyr::Error) -> Unreadable {
     }
 }
 
-/// Expressions have commas and brackets, which end a text that is in braces without quotes.
+/// Adds advice about quoting, because an expression's commas and brackets end an unquoted string in a flow map.
 pub fn with_advice(message: String) -> String {
     if message.contains("unsupported tag") {
         return format!("{message}; an expression that starts with `!` needs quotes");
@@ -331,16 +325,16 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
     node
 }
 
-/// A value within a document that is read as a type of its own.
+/// A free-form value with its location, inside a document that is deserialised with Serde.
 #[derive(Deserialize)]
 #[serde(transparent)]
 pub(crate) struct Written(Spanned<Raw>);
 
 impl Written {
-    /// The value, of the text in which it was written.
+    /// Converts the value, given the source text of its document.
     ///
     /// # Errors
-    /// When a whole number in it is beyond 64 bits.
+    /// An integer does not fit in 64 bits.
     pub(crate) fn value(&self, text: &str) -> Result<Value, String> {
         located(self.0.clone(), text).value()
     }

@@ -155,7 +155,6 @@ pub enum ClientAuth {
 pub struct Operation {
     /// The name that journeys use.
     pub name: String,
-    /// What it does.
     pub description: String,
     /// The HTTP method.
     pub method: String,
@@ -174,11 +173,8 @@ pub struct Operation {
 /// A value that an action passes to an operation.
 #[derive(Clone, Debug)]
 pub struct Input {
-    /// Its name.
     pub name: String,
-    /// What it means.
     pub description: String,
-    /// Its type.
     pub kind: InputKind,
     /// Whether an action may omit it.
     pub optional: bool,
@@ -199,9 +195,7 @@ pub enum InputKind {
     Number,
     /// True or false, or text that spells one of them.
     Boolean,
-    /// A list.
     List,
-    /// A map.
     Map,
 }
 

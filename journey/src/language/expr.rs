@@ -5,15 +5,15 @@
 //! iterates over hash maps, stops at the first missing key without giving its path, and treats `has(a.b.c)` as an error
 //! when `a` is missing.
 //!
-//! Where it differs from CEL, it is for data that comes as it comes:
-//! - what is missing is unknown, and so is what lies below a null or beyond the end of a list;
+//! The differences from CEL mostly make it tolerant of irregular data:
+//! - a missing value is unknown, as is a field of null or an index past the end of a list;
 //! - unknown wins over an error, except where `&&`, `||`, `all` or `any` absorb both;
 //! - `has(x)` takes any expression, and is false where `x` is unknown; `any` is another name of `exists`;
-//! - a whole number beside another number is taken as a number (`100 * 1.5`); there are no unsigned numbers;
+//! - an integer is promoted when combined with a double (`100 * 1.5`); there are no unsigned numbers;
 //! - a time without an offset (`timestamp("2026-03-01T09:00")`) is a local time: of the zone given as second argument,
 //!   else of the wait that the expression is in, else of the journey, else of UTC;
 //! - maps are walked in the order of their keys;
-//! - macros are not nested, the pattern of `matches` is written out, and `type` is not there.
+//! - macros cannot be nested, the pattern of `matches` must be a literal, and `type` is not supported.
 //!
 //! Functions: `size contains startsWith endsWith matches int double string bool timestamp duration dyn`, the parts of
 //! times (`getFullYear` … `getMilliseconds`, in the time zone given, else in that of the journey), and `lowerAscii
@@ -65,14 +65,14 @@ pub use walk::MAX_LIST;
 /// The most bytes that the text of an expression may have.
 pub const MAX_SOURCE: usize = 4 * 1024;
 
-/// What all evaluations of a journey have in common. Made once per compiled journey.
+/// The settings shared by all evaluations in one compiled journey.
 #[derive(Clone, Debug)]
 pub struct Base {
     /// The journey's stages and owner; `None` outside a journey.
     pub journey: Option<std::sync::Arc<crate::outline::Outline>>,
-    /// The cost that one evaluation may reach: steps, and one per 64 bytes made.
+    /// The budget of one evaluation: one unit per step, and one per 64 bytes produced.
     pub cost: u64,
-    /// The time zone where none is named.
+    /// The default time zone.
     pub zone: TimeZone,
     /// The defaults for dates and numbers in messages.
     pub formats: Formats,
@@ -94,7 +94,7 @@ impl Base {
         }
     }
 
-    /// One with this cost, in UTC.
+    /// Settings with this budget, in UTC.
     pub const fn with_cost(cost: u64) -> Base {
         Base {
             cost,
@@ -144,12 +144,11 @@ impl Default for Base {
     }
 }
 
-/// What an expression can see. What is not given is unknown to it.
+/// The data that an expression can read. Anything omitted is unknown.
 #[derive(Clone, Copy, Debug)]
 pub struct Scope<'a> {
     /// The signal being decided.
     pub signal: Option<&'a Signal>,
-    /// The customer.
     pub customer: &'a Customer,
     /// The execution: its stage, variables, facts, and results of actions (facts `action.<name>.status`).
     pub execution: Option<&'a Execution>,
@@ -180,7 +179,7 @@ impl<'a> Scope<'a> {
 /// Why an evaluation has no value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Miss {
-    /// Something has never arrived: the paths, as written.
+    /// These paths, as written, have no value.
     Unknown(Vec<String>),
     /// The expression cannot be computed: a wrong type, an overflow, too much work.
     Error(String),
@@ -194,16 +193,15 @@ pub struct Expression {
     node: Node,
     found: Box<lower::Found>,
     joined: split::Joined,
-    /// The author's words for each operand of the outermost `&&` or `||`; empty where there is none.
+    /// The source of each operand of the outermost `&&` or `||`; empty without such an operator.
     parts: Vec<String>,
 }
 
-/// Why a text is no expression.
+/// An error in an expression's source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refused {
-    /// What is wrong.
     pub message: String,
-    /// Line and column within the text, both from 1, where the reader of the text knows them.
+    /// The 1-based line and column within the source, if known.
     pub place: Option<(u32, u32)>,
 }
 
@@ -220,14 +218,12 @@ pub struct ConditionPart {
     pub observed: Observed,
 }
 
-/// Whether a part holds.
+/// The result of one part of a condition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Holds {
-    /// It holds.
     Yes,
-    /// It does not hold.
     No,
-    /// Something that it needs has never arrived.
+    /// A value that it needs is missing.
     Unknown {
         /// The paths, as written.
         missing: Vec<String>,
@@ -237,10 +233,10 @@ pub enum Holds {
 }
 
 impl Expression {
-    /// Reads the text. Works on a thread of its own, with a large stack: the parser is recursive.
+    /// Parses an expression. The parser is recursive, so this runs on a separate thread with a large stack.
     ///
     /// # Errors
-    /// When the text is no expression, or beyond one of the limits of this module.
+    /// The expression is invalid or exceeds a limit.
     pub fn parse(source: &str) -> Result<Expression, Refused> {
         Expression::parse_with(source, &[])
     }
@@ -255,7 +251,7 @@ impl Expression {
         let (joined, texts) = split::parts(source);
         let mut operands = Vec::new();
         outermost(&node, joined, &mut operands);
-        // should the splitter and the parser ever disagree, the condition is one part, as a whole
+        // If the splitter and the parser disagree, treat the whole condition as one part.
         let parts = if texts.len() > 1 && texts.len() == operands.len() {
             texts.into_iter().map(str::to_owned).collect()
         } else {
@@ -273,12 +269,12 @@ impl Expression {
     /// The value of the expression.
     ///
     /// # Errors
-    /// [`Miss::Unknown`] names what has never arrived; [`Miss::Error`] says what cannot be computed.
+    /// [`Miss::Unknown`] lists the missing values, and [`Miss::Error`] explains a failed evaluation.
     pub fn eval(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
         self.eval_in(&base.zone, base, scope)
     }
 
-    /// The value, where times without an offset are local times of this zone.
+    /// Evaluates the expression, reading times without an offset in `zone`.
     ///
     /// # Errors
     /// As [`Expression::eval`].
@@ -297,8 +293,7 @@ impl Expression {
         holds(&self.node, base, scope)
     }
 
-    /// The parts of the condition, each with its own text and whether it holds: what is between `&&`, or between
-    /// `||` where the condition as a whole is one of those.
+    /// Evaluates each operand of the outermost `&&` or `||` separately.
     pub fn parts(&self, base: &Base, scope: &Scope<'_>) -> Vec<ConditionPart> {
         let part = |source: &str, node: &Node| {
             let state = match holds(node, base, scope) {
@@ -363,12 +358,12 @@ impl Expression {
         happened::turns_true_with_time(&self.node, false)
     }
 
-    /// Whether its value is unknown whatever else is known, when there is nothing under the built-in name.
+    /// Whether the result is always unknown if `root` is unavailable.
     pub(crate) fn never_known_without(&self, root: &str) -> bool {
         need::never_known(&self.node, tree::Root::of(root))
     }
 
-    /// Whether the condition can never hold when there is nothing under the built-in name.
+    /// Whether the condition can never be true if `root` is unavailable.
     pub(crate) fn never_holds_without(&self, root: &str) -> bool {
         need::never_holds(&self.node, tree::Root::of(root))
     }
@@ -397,7 +392,7 @@ impl Expression {
         division::may_be_whole(&self.node, &BTreeSet::new())
     }
 
-    /// Names that are used alone and are no built-in name: never known, for a fact has at least two segments.
+    /// The bare names that are not built in. They never have a value, because a fact's path has at least two segments.
     pub fn names_alone(&self) -> &BTreeSet<String> {
         &self.found.roots_alone
     }
@@ -411,7 +406,7 @@ impl Expression {
     }
 }
 
-/// The operands of the outermost operators of one kind, in their order: the parser pairs them up as a tree.
+/// Flattens the parser's binary tree of outermost `&&` or `||` operators into a list of operands.
 fn outermost<'n>(node: &'n Node, joined: split::Joined, into: &mut Vec<&'n Node>) {
     match (node, joined) {
         (Node::And(operands), split::Joined::All) | (Node::Or(operands), split::Joined::Any) => {
@@ -444,7 +439,7 @@ fn lowered_by(
         return Err(refused("is empty; expected an expression"));
     }
     allowance::spend(source.len(), 0).map_err(refused)?;
-    // no macros: they are lowered by us, so that unknown is treated alike in all of them
+    // We lower macros ourselves, so that all of them handle unknown values consistently.
     let parser = cel::Env::default()
         .with_optional_support(false)
         .parser()
@@ -458,7 +453,7 @@ fn lowered_by(
     Ok((node, lowering.found))
 }
 
-/// The parser's first complaint, in our words where we have them.
+/// Converts the parser's first error, rewording the ones that we recognise.
 fn parse_error(source: &str, errors: &cel::ParseErrors) -> Refused {
     let Some(first) = errors.errors.first() else {
         return refused("is not a valid expression");
@@ -489,7 +484,7 @@ fn parse_error(source: &str, errors: &cel::ParseErrors) -> Refused {
     }
 }
 
-/// A text that looks like the number which it is compared with, and is none.
+/// Explains a comparison between a number and a string that only looks like it.
 fn number_in_text(node: &Node, base: &Base, scope: &Scope<'_>) -> Option<String> {
     let Node::Binary(tree::Op::Equal, sides) = node else {
         return None;

@@ -87,7 +87,7 @@ pub fn graphviz(journey: &Compiled) -> String {
     text
 }
 
-/// What triggers a transition, in words: `docs.file.uploaded or desk.ticket.closed`; nothing where its condition alone does.
+/// Describes a trigger, such as `docs.file.uploaded or desk.ticket.closed`; empty if the transition has only a condition.
 pub(crate) fn trigger(way: &Transition) -> String {
     let within = |within: &Option<Wait>| {
         within
@@ -138,7 +138,7 @@ pub(crate) fn trigger(way: &Transition) -> String {
     }
 }
 
-/// What opens a transition, in words: `docs.file.uploaded or desk.ticket.closed, where …`.
+/// Describes a trigger with its conditions, such as `docs.file.uploaded, where …`.
 pub fn describe(way: &Transition) -> String {
     let mut text = trigger(way);
     for (word, test) in [("where", &way.where_), ("when", &way.when)] {
@@ -245,7 +245,7 @@ fn edges(journey: &Compiled) -> Vec<Edge> {
     edges
 }
 
-/// Nodes that are no stages, where there is something to lead from or to them.
+/// The nodes that are not stages. Each is included only if it has an edge.
 fn extras(journey: &Compiled) -> Vec<(String, String)> {
     let mut extras = Vec::new();
     if !journey.exit.is_empty() || !journey.deadlines.is_empty() {
@@ -301,7 +301,7 @@ pub fn mermaid_text(text: &str) -> String {
     safe
 }
 
-/// A text between the quotes of Graphviz.
+/// Escapes text for a quoted Graphviz string.
 pub fn dot_text(text: &str) -> String {
     let spaced: String = text
         .chars()

@@ -23,7 +23,6 @@ use crate::compiled::{Action, Body, Compiled};
 use crate::definition::{self, Problems};
 use crate::template::Template;
 
-/// Notes what looks wrong.
 pub(crate) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     if compiled.entry.is_empty() {
         problems.warning(

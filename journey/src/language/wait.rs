@@ -23,13 +23,13 @@ pub const LONGEST: Span = Span::from_seconds(366 * 1_000 * 86_400);
 /// The most business time that can be waited for.
 pub const LONGEST_BUSINESS: Span = Span::from_seconds(10_000 * 3_600);
 
-/// Steps of open hours that are skipped one by one when a repeat is late; beyond it the rhythm starts over.
+/// The most missed business-hours rounds to step through. Beyond this, the repeat's schedule restarts.
 const SKIPPED_ROUNDS: u32 = 10_000;
 
-/// More rounds than a rhythm of a second has between the ends of the calendar.
+/// Exceeds the number of one-second rounds in the calendar's whole range.
 const MOST_ROUNDS: i64 = 1 << 40;
 
-/// The least time between two rounds of a calendar rhythm whose time zone changes.
+/// The minimum gap between two rounds of a calendar repeat whose time zone changes.
 const SHORTEST_REST: Span = Span::from_seconds(20 * 3_600);
 
 /// A span or a point in time, ready to be computed.
@@ -78,10 +78,10 @@ pub(crate) struct Open {
 }
 
 impl Wait {
-    /// When the wait is over that begins at `from`. The result may lie before `from`: it is due at once.
+    /// The due time of a wait that starts at `from`. A result before `from` means that it is due immediately.
     ///
     /// # Errors
-    /// When it needs a value that is unknown or is no time, or the result is beyond the calendar.
+    /// A value is missing or is not a time, or the result is out of range.
     pub fn due(&self, from: Time, base: &Base, scope: &Scope<'_>) -> Result<Time, Miss> {
         let computed = self.local.zone(base, scope);
         let computed = computed.as_ref();
@@ -148,7 +148,7 @@ impl Wait {
         self.expression().into_iter().chain(zone)
     }
 
-    /// The exact span, where it is one.
+    /// The duration, if it is fixed.
     pub fn exact(&self) -> Option<Span> {
         match self.kind {
             Kind::Exact(span) => Some(span),
@@ -161,12 +161,12 @@ impl Wait {
         self.expressions().any(|e| e.uses(root))
     }
 
-    /// The first point of the rhythm that begins at `begin` which lies after `last`, its latest point, and after `now`.
-    /// The n-th is `n` times the span from the begin, so that a month after 31 January and a night whose clocks skip an
-    /// hour shift none of those that follow. Only time that business is open is counted on from `last`, which is the same.
+    /// The first round after both `last` and `now`, for a repeat that started at `begin`. Round `n` is `n` intervals from
+    /// `begin`, so short months and clock changes do not shift later rounds. Business hours cannot drift, and are counted
+    /// from `last`.
     ///
     /// # Errors
-    /// As [`Wait::due`]; and when the rhythm makes no step forward.
+    /// As [`Wait::due`], or the interval does not advance the time.
     pub fn next_in_rhythm(
         &self,
         begin: Time,
@@ -200,7 +200,7 @@ impl Wait {
             )),
         };
         let from = last.max(now);
-        // beyond the calendar is after it too
+        // A round that is out of range counts as later.
         let after = |n: i64| nth(n).map_or(true, |due| due > from);
         let mut high = 1;
         while high < MOST_ROUNDS && !after(high) {
@@ -267,7 +267,7 @@ pub(crate) fn calendar(
     instant(date.to_datetime(at.unwrap_or(local.time())), zone)
 }
 
-/// The first step of a rhythm of open hours, counted on from `last`, that lies after `now`.
+/// The first round of a business-hours repeat after `now`, counting from `last`.
 fn business_after(
     last: Time,
     now: Time,
@@ -293,7 +293,7 @@ fn business_after(
 fn business(from: Time, span: Span, open: &Open, zone: &TimeZone) -> Result<Time, Miss> {
     let mut left = span.0;
     let mut date = local(from, zone)?.date();
-    // ten years of days: more closed days than that in a row is a calendar that never opens
+    // Allow ten years of closed days before concluding that the business never opens.
     for _ in 0..3_660 + left / 3_600_000_000 {
         let weekday = date.weekday().to_monday_zero_offset();
         let works = usize::try_from(weekday).is_ok_and(|day| open.weekdays[day])

@@ -168,7 +168,7 @@ impl Customer {
     }
 }
 
-/// Whether an attribute says anything. In a merge, one that does not never replaces one that does.
+/// Whether an attribute has a usable value. In a merge, an empty one never replaces a usable one.
 fn has_value(name: &str, value: &Value) -> bool {
     !(is_blank(value) || (ADDRESSES.contains(&name) && is_placeholder(name, &value.to_text())))
 }

@@ -11,9 +11,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Order {
     /// All types that rules name.
     pub kinds: Vec<String>,
-    /// Those that let customers in.
+    /// The types that can start the journey.
     pub starts: Vec<String>,
-    /// `(a, b)`: where `a` leads, `b` moves the customer on, or is waited for.
+    /// Pairs `(a, b)` where `a` leads to a stage that reacts to or waits for `b`.
     pub follows: Vec<(String, String)>,
 }
 
@@ -32,7 +32,7 @@ enum JourneyPosition {
 pub fn order(journey: &Compiled) -> Order {
     let kinds = Vec::from_iter(journey.listens.iter().filter(|kind| !is_internal(kind)));
     let stages = (0..journey.stages.len()).map(JourneyPosition::Stage);
-    // for each place what concerns it, and where that leads
+    // For each position, the signal types that it reacts to and where they lead.
     let mut concerns: BTreeMap<JourneyPosition, BTreeSet<&String>> = BTreeMap::new();
     let mut led: BTreeMap<&String, BTreeSet<JourneyPosition>> = BTreeMap::new();
     for place in stages.chain([JourneyPosition::Before, JourneyPosition::After]) {
@@ -69,8 +69,8 @@ fn enters(journey: &Compiled, kind: &str) -> bool {
     on.any(|named| named == kind)
 }
 
-/// Where a signal of this type leads from here; a customer of whom a pattern has seen one signal more stays. Nowhere: nothing
-/// there concerns it.
+/// The positions that a signal of this type can lead to, including `from` if it only advances a pattern. Empty if nothing
+/// there reacts to it.
 fn leads(journey: &Compiled, from: JourneyPosition, kind: &str) -> Vec<JourneyPosition> {
     let rules = journey.entry.iter().filter(|rule| has(&rule.on, kind));
     let first = rules.map(|rule| JourneyPosition::Stage(rule.stage));
@@ -114,7 +114,7 @@ fn has(kinds: &[String], kind: &str) -> bool {
     kinds.iter().any(|one| one == kind)
 }
 
-/// These places, and those to which customers come from there without a signal.
+/// Adds the positions that can be reached without a signal.
 fn by_itself(journey: &Compiled, from: BTreeSet<JourneyPosition>) -> BTreeSet<JourneyPosition> {
     let mut open: Vec<JourneyPosition> = from.iter().copied().collect();
     let mut found = from;
@@ -216,7 +216,7 @@ stages:
             "payslip payslip",
         ];
         assert_eq!(follows(text), expected);
-        // who may come again begins again, from wherever the journey ends
+        // With re-entry, an entry signal can follow any ending.
         let again = text.replace("mode: never", "mode: after_exit, wait: 1d");
         let more: Vec<String> = follows(&again)
             .into_iter()

@@ -11,7 +11,7 @@ use crate::time::Time;
 use crate::value::Value;
 use std::collections::BTreeMap;
 
-/// Conditions that are read together at most: each is parsed on a thread of its own.
+/// The most conditions in one request. Each is parsed on its own thread.
 const MOST: usize = 100;
 
 /// Conditions by their numbers.
@@ -21,10 +21,10 @@ pub struct Conditions {
 }
 
 impl Conditions {
-    /// Reads expressions that ask for nothing but `signal`, each with its number and the name of the stage that has it.
+    /// Parses conditions, each given with its number and stage name. They may read only `signal`.
     ///
     /// # Errors
-    /// The stage of the first that is wrong, and why.
+    /// Names the stage of the first invalid condition, and says why.
     pub fn read<'a>(
         texts: impl IntoIterator<Item = (u32, &'a str, &'a str)>,
     ) -> Result<Conditions, String> {
@@ -42,12 +42,11 @@ impl Conditions {
         })?
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.conditions.is_empty()
     }
 
-    /// Whether a signal fulfils one; what it asks for and the signal does not have is not fulfilled.
+    /// Whether a signal meets the condition with this number. A missing value makes it false.
     pub fn hold(&self, number: u32, signal: &Signal) -> bool {
         let Some(customer) = signal.identifiers.first() else {
             return false;

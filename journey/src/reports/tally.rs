@@ -24,12 +24,11 @@ use crate::execution::{Execution, Status};
 use crate::time::Time;
 use std::collections::BTreeMap;
 
-/// How the lengths of visits are kept.
+/// A collection of visit durations.
 pub trait Distribution: Clone + Default {
     /// Adds a duration in microseconds.
     fn add(&mut self, micros: i64);
 
-    /// Adds those of another.
     fn merge(&mut self, other: &Self);
 }
 
@@ -59,9 +58,8 @@ pub struct JourneyTally<D = Sketch> {
     pub messages: BTreeMap<String, MessageTally>,
     /// The customers that this version assigned to groups, by split name.
     pub splits: BTreeMap<String, SplitTally>,
-    /// Moves by hand.
+    /// Manual moves.
     pub overrides: u64,
-    /// Incidents.
     pub incidents: u64,
     /// Waiting and refused entries.
     pub entries: EntryTally,
@@ -70,7 +68,7 @@ pub struct JourneyTally<D = Sketch> {
 /// Counts of one stage.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct StageTally<D = Sketch> {
-    /// Customers in it now; in an end stage: customers who ended there.
+    /// The customers currently in the stage or, for an end stage, those who ended there.
     pub here: u64,
     /// Visits begun.
     pub entered: u64,
@@ -80,9 +78,9 @@ pub struct StageTally<D = Sketch> {
     pub migrated_in: u64,
     /// Visits that continued on another version.
     pub migrated_out: u64,
-    /// Sum of the time in it of completed visits, microseconds.
+    /// The total duration of completed visits.
     pub sum_micros: i64,
-    /// Their distribution.
+    /// The distribution of those durations.
     pub time: D,
 }
 
@@ -132,7 +130,7 @@ impl<D: Distribution> JourneyTally<D> {
         self.stages.values().map(|stage| stage.migrated_out).sum()
     }
 
-    /// Adds another shard's, or version's.
+    /// Adds the counts of another shard or version.
     pub fn merge(&mut self, other: &JourneyTally<D>) {
         self.started += other.started;
         self.overrides += other.overrides;
@@ -190,7 +188,7 @@ where
     }
 }
 
-/// What counting asks of an execution.
+/// The part of an execution's state that counting needs.
 #[derive(Clone, Copy)]
 struct Standing<'a> {
     journey: &'a str,
@@ -208,7 +206,7 @@ impl<'a> Standing<'a> {
         }
     }
 
-    /// As an event leaves it.
+    /// The state after an event.
     fn after(before: Option<Standing<'a>>, event: &'a Event) -> Option<Standing<'a>> {
         let began = event.occurred;
         match &event.what {
@@ -228,15 +226,15 @@ impl<'a> Standing<'a> {
         }
     }
 
-    /// How long the visit lasted that this event ends, in microseconds; none at all where the signal occurred before it
-    /// began, and was reported late.
+    /// The duration in microseconds of the visit that this event ends. It is zero if a late signal occurred before the visit
+    /// began.
     fn stayed(&self, event: &Event) -> i64 {
         event.occurred.since(self.began).0.max(0)
     }
 }
 
 impl<D: Distribution> Tally<D> {
-    /// Those of one journey, all versions; of all journeys of the workspace where none is named.
+    /// The counts for all versions of a journey, or for the whole workspace if `journey` is empty.
     pub fn of_journey(&self, workspace: &str, journey: &str) -> Tally<D> {
         let of_it = self
             .0
@@ -245,14 +243,14 @@ impl<D: Distribution> Tally<D> {
         Tally(of_it.map(|(k, c)| (k.clone(), c.clone())).collect())
     }
 
-    /// Adds another shard's.
+    /// Adds the counts of another shard.
     pub fn merge(&mut self, other: &Tally<D>) {
         for (key, counters) in &other.0 {
             self.0.entry(key.clone()).or_default().merge(counters);
         }
     }
 
-    /// One journey of these, in one version or (0) in all.
+    /// A journey's counts for one version, or for all if `version` is 0.
     pub fn total(&self, workspace: &str, journey: &str, version: u32) -> JourneyTally<D> {
         let mut total = JourneyTally::default();
         let first = (workspace.to_owned(), journey.to_owned(), 0);
@@ -265,7 +263,7 @@ impl<D: Distribution> Tally<D> {
         total
     }
 
-    /// Counts the events of one part of a decision; `before` is the state that they happened to, unless they start it.
+    /// Counts one execution's events in a decision. `before` is its previous state, or `None` if they start it.
     pub fn count(&mut self, workspace: &str, before: Option<&Execution>, events: &[Event]) {
         self.count_splits(workspace, before, events);
         let mut standing = before.map(Standing::of);
@@ -398,13 +396,13 @@ mod tests {
         };
         let events = [
             event(0, 5_000_000, started),
-            // reported late: it occurred before the visit began
+            // Reported late: it occurred before the visit began.
             event(1, 2_000_000, moved("one", "two", 2)),
             event(2, 3_500_000, moved("two", "one", 3)),
             event(3, 1_000_000, ended),
         ];
         let mut counters: Tally = Tally::default();
-        // in two parts: what is between them is as evolving leaves it
+        // Count the events in two batches, passing the intermediate state to the second.
         let (first, then) = events.split_at(2);
         counters.count("w", None, first);
         let mut state = Execution::begin(&first[0]).expect("it starts");

@@ -13,21 +13,19 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The workspace of the run; no other word of it is seen.
+/// A placeholder workspace name, which never appears in the results.
 const WORKSPACE: &str = "replay";
 
-/// One thing that was recorded.
+/// A recorded input.
 #[derive(Clone, Debug)]
 pub enum Step {
     /// A signal, with its time.
     Signal(Signal),
-    /// The result of an action that was awaited, if the text awaits it too.
+    /// An awaited action's result. It applies only if the replayed definition also awaits that action.
     Result {
-        /// When.
         at: Time,
         /// The name under which it was awaited.
         action: String,
-        /// How it ended.
         result: AttemptResult,
     },
 }
@@ -42,31 +40,28 @@ impl Step {
     }
 }
 
-/// Where the last execution of a customer is at the end.
+/// The final state of a customer's last execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct End {
-    /// Its status.
     pub status: Status,
-    /// Its stage.
     pub stage: String,
-    /// Its outcome.
     pub outcome: Option<String>,
     /// How many executions the customer had.
     pub runs: u32,
 }
 
-/// What became of one customer.
+/// The result of replaying one customer.
 #[derive(Clone, Debug)]
 pub struct Replayed {
     /// `None`: no execution started.
     pub end: Option<End>,
     /// When the last visit began.
     pub entered: Time,
-    /// Whether it waits for the result of an action of which nothing is recorded.
+    /// Whether the execution is waiting for an action whose result was never recorded.
     pub awaits: bool,
 }
 
-/// A text with the figures of all customers that were run through it.
+/// A definition, with the totals of all customers replayed through it.
 pub struct Replay {
     compiled: Arc<Compiled>,
     audiences: Vec<Arc<Audience>>,
@@ -74,7 +69,6 @@ pub struct Replay {
 }
 
 impl Replay {
-    /// Nobody yet.
     pub fn new(compiled: Arc<Compiled>) -> Replay {
         Replay {
             compiled,
@@ -91,21 +85,18 @@ impl Replay {
         self
     }
 
-    /// The text.
     pub fn compiled(&self) -> &Compiled {
         &self.compiled
     }
 
-    /// The figures.
     pub fn figures(&self) -> JourneyTally {
         self.tally.total(WORKSPACE, &self.compiled.name, 0)
     }
 
-    /// Runs what was recorded of one customer, in the order of its times, and lets time pass until `now`. `stop` is asked
-    /// whenever a timer is to fire.
+    /// Replays a customer's inputs in time order, then advances to `now`. `stop` is checked before each timer fires.
     ///
     /// # Errors
-    /// It was stopped, never rests, or lacks an audience: the customer is not counted then.
+    /// The replay was stopped, loops without waiting, or lacks an audience. The customer is then not counted.
     pub fn customer(
         &mut self,
         steps: &[Step],
@@ -166,7 +157,7 @@ impl Replay {
     }
 }
 
-/// The stages through which signals of these types, at these times in microseconds, lead a customer of whom nothing else is known.
+/// The stages that a customer without any data passes through, given signal types and their times in microseconds.
 pub fn stages(compiled: &Arc<Compiled>, signals: &[(&str, i64)]) -> Vec<String> {
     let entered: RefCell<Vec<String>> = RefCell::default();
     let mut simulation = Simulation::new([Arc::clone(compiled)], WORKSPACE);

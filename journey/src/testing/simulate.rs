@@ -39,10 +39,10 @@ use record::SimulatedCustomer;
 use versions::Timelines;
 pub use watch::{ActionCheck, Happened, Stop, Watcher};
 
-/// The reason with which actions are settled that nothing waits for.
+/// The reason recorded for skipping an action that is not awaited.
 pub const SIMULATED: &str = "simulated";
 
-/// Timers of one execution that may fire at one point of time; beyond it the execution is put aside.
+/// The most timers that one execution may fire at a single instant before it is set aside.
 const FIRED_AT_ONCE: u32 = 10_000;
 
 /// A run with a virtual clock.
@@ -76,7 +76,7 @@ pub struct Simulation<'w> {
 }
 
 impl<'w> Simulation<'w> {
-    /// A run of these journeys, each as version 1, before anything has happened. Of two with one name the later counts.
+    /// Creates an empty simulation with each journey as version 1. If two have the same name, the later one wins.
     pub fn new(
         journeys: impl IntoIterator<Item = Arc<Compiled>>,
         workspace: &str,
@@ -115,8 +115,8 @@ impl<'w> Simulation<'w> {
         self.watcher = Some(Box::new(watcher));
     }
 
-    /// Asks `stop` before each timer fires: with an answer, time stands still from there on, and the answer is among the
-    /// [troubles](Simulation::troubles).
+    /// Calls `stop` before each timer fires. If it returns a reason, the clock stops for good and the reason is added to
+    /// [`Simulation::troubles`].
     pub fn stop_when(&mut self, stop: impl Fn() -> Option<String> + 'w) {
         self.stop = Some(Box::new(stop));
     }
@@ -126,7 +126,7 @@ impl<'w> Simulation<'w> {
         self.check = Some(check);
     }
 
-    /// Begins again, as before anything has happened: with the same journeys, audiences and watcher.
+    /// Resets the simulation, keeping its journeys, audiences and watcher.
     pub fn restart(&mut self) {
         self.clock = None;
         self.customers.clear();
@@ -148,10 +148,10 @@ impl<'w> Simulation<'w> {
         self.clock
     }
 
-    /// Takes one signal. The clock goes to its time, and timers due by then fire first; one that is earlier than the
-    /// clock is taken now, with its own time as `occurred`. Ids are remembered for the whole run: a file of years is read
-    /// in seconds, and a server that reads it has not forgotten the first line at the last. After imported
-    /// history, call [`Simulation::end_history`].
+    /// Advances the clock to a signal's time, firing any due timers, and processes the signal. One from the past is processed
+    /// now, with its own time as `occurred`. After imported history, call [`Simulation::end_history`].
+    ///
+    /// Signal IDs never expire here, because a server would read years of history well within its deduplication window.
     pub fn signal(&mut self, signal: &Signal) -> SignalOutcome {
         self.reach(signal.time);
         let outcome = self.route(signal);
@@ -261,8 +261,7 @@ impl<'w> Simulation<'w> {
         ));
     }
 
-    /// Gives the result of the oldest action of this name, or at this place, that an execution still owes. Whether there
-    /// was one.
+    /// Supplies the result of the oldest pending action with this name or place. Returns whether there was one.
     pub fn result(&mut self, key: &Key, action: &str, result: AttemptResult) -> bool {
         let is = |a: &Action| a.awaited.as_deref() == Some(action) || a.place == action;
         let mut owed = self
@@ -298,10 +297,10 @@ impl<'w> Simulation<'w> {
         self.input(&key.customer, input).is_ok()
     }
 
-    /// Gives a command.
+    /// Runs an operator's command.
     ///
     /// # Errors
-    /// When the execution refuses it, or there is none.
+    /// The execution does not exist or refuses the command.
     pub fn command(&mut self, key: &Key, command: &Command) -> Result<(), Refusal> {
         self.reach(None);
         self.input(&key.customer, Input::Command(&key.slot(), command))?;
@@ -309,7 +308,6 @@ impl<'w> Simulation<'w> {
         Ok(())
     }
 
-    /// One execution.
     pub fn execution(&self, key: &Key) -> Option<&Execution> {
         let record = self.customers.get(&key.customer)?;
         record.executions.get(&key.slot()).map(Arc::as_ref)
@@ -351,7 +349,7 @@ impl<'w> Simulation<'w> {
         &self.actions
     }
 
-    /// What could not be simulated: executions that never wait.
+    /// Problems that cut the simulation short, such as an execution that loops without waiting.
     pub fn troubles(&self) -> &[String] {
         &self.troubles
     }

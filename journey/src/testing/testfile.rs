@@ -63,38 +63,34 @@ pub use setting::Load;
 use setting::Setting;
 pub use trial::{Cause, Trial, TrialDecision, TriedStep, TriedTest, try_out_checked};
 
-/// The time at which a test begins, when it does not say.
+/// The default start time of a test.
 pub const DEFAULT_START: &str = "2026-01-05T09:00:00Z";
 
 /// The detail or error of an action's result that a step supplies.
 const BY_THE_TEST: &str = "by the test";
 
-/// What a run of a test file found.
+/// The results of a test file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TestReport {
     /// One for every test, in order.
     pub tests: Vec<TestResult>,
 }
 
-/// What one test found.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TestResult {
-    /// Its name.
     pub name: String,
-    /// Its line.
     pub line: u32,
-    /// How many steps were made.
+    /// The number of steps that ran.
     pub steps: usize,
-    /// What was not as expected.
+    /// The failed expectations.
     pub failures: Vec<Failure>,
 }
 
-/// One thing that was not as expected.
+/// A failed expectation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// The step, from 1.
     pub step: usize,
-    /// Its line.
     pub line: u32,
     /// What was expected and what was found.
     pub message: String,
@@ -118,13 +114,13 @@ impl fmt::Display for Failure {
     }
 }
 
-/// The most that a test file may weigh.
+/// The maximum size of a test file.
 pub const TEST_FILE_BYTES: usize = 1024 * 1024;
 
 /// Runs every test of a file on a journey.
 ///
 /// # Errors
-/// When the text is no test file: what is wrong and where. What is not as expected is no error but in the report.
+/// The test file is invalid. Failed expectations are returned in the report instead.
 pub fn run(text: &str, compiled: &Arc<Compiled>) -> Result<TestReport, Problem> {
     run_with(text, compiled, &setting::no_files, &[])
 }
@@ -186,16 +182,16 @@ struct TestRun<'c> {
     noted: Rc<RefCell<Noted>>,
 }
 
-/// What a step did.
+/// The effects of one step.
 #[derive(Default)]
 struct Did {
     receipt: Option<String>,
-    /// The same for each execution.
+    /// The signal's result in each execution.
     parts: Vec<PartOutcome>,
     refused: Option<String>,
     /// The executions that its signal concerned.
     concerned: Vec<Key>,
-    /// The incidents that it made, but for actions that the test itself had fail: `place: message`.
+    /// New incidents as `place: message`, except for action failures that the test itself supplied.
     incidents: Vec<String>,
     /// The index of its first message in the outbox.
     first_message: usize,
@@ -203,7 +199,7 @@ struct Did {
     first_credit: usize,
 }
 
-/// What is noted of the events of a test.
+/// Observations collected from a test's events.
 #[derive(Default)]
 struct Noted {
     incidents: Vec<String>,
@@ -211,7 +207,7 @@ struct Noted {
     goals: BTreeMap<Key, bool>,
     /// The groups that have been credited with a success, as `split/group`.
     credited: Vec<String>,
-    /// Everything, where somebody wants to see it.
+    /// The full record of decisions, which only trials keep.
     shown: Option<trial::Shown>,
 }
 
@@ -491,8 +487,8 @@ impl<'c> TestRun<'c> {
         key.ok_or_else(|| "`customer` is empty".to_owned())
     }
 
-    /// The execution that a step looks at: of those that its signal was for the one that started last; without such a
-    /// one, the last of all. Where the step names an instance, only that counts.
+    /// The execution that a step checks: the newest that its signal concerned, or else the newest overall. If the step names
+    /// an instance, only that instance is considered.
     fn execution(&self, step: &Step, concerned: &[Key]) -> Result<Option<&Execution>, String> {
         let customer = self.customer(step)?;
         let instance = step.expect.as_ref().and_then(|e| e.instance.as_deref());

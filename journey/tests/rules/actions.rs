@@ -1,4 +1,4 @@
-//! Actions: rendered when decided, owed until settled, and never in the way of a move.
+//! Actions are rendered when decided, stay pending until settled, and never block a move.
 
 use crate::helper::{World, at, check, key, signal};
 use sojourn_journey::customer::Customer;
@@ -381,7 +381,7 @@ stages:
         };
         decided(state, when, input);
     };
-    // What may be done now: which of its list, and its number.
+    // The list position and number of each action that is ready.
     let free = |state: &Execution| -> Vec<(char, u64)> {
         sojourn_journey::owed::ready(state)
             .map(|o| (o.action.place.chars().last().expect("a place"), o.number))
@@ -405,7 +405,7 @@ stages:
     assert_eq!((first, place), (('0', stuck), '2'));
     done(&mut state, "2h", third);
     assert_eq!(free(&state), [('0', stuck)]);
-    // Another visit, with everything rendered: in order, and without the first.
+    // In a new visit, all actions render and run in order, independently of the first visit.
     let again = signal(r#"a.again {"who":"ann"}"#, "s2", at("2h"));
     decided(&mut state, "2h", Input::Signal(&again));
     round(&mut state, "3h");
@@ -416,7 +416,7 @@ stages:
         assert_eq!((first, place), (('0', stuck), expected));
         done(&mut state, "3h", number);
     }
-    // What comes after the one that fails still waits.
+    // The action behind the failing one is still blocked.
     assert_eq!((free(&state), state.owed.len()), (vec![('0', stuck)], 2));
 }
 

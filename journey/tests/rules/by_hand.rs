@@ -1,4 +1,4 @@
-//! What is done by hand: override, hold, resume, stop; and what waits meanwhile.
+//! Operators' commands (override, hold, resume and stop), and the inputs that are queued during a hold.
 
 use crate::helper::{World, check, compile, key, signal};
 use sojourn_journey::decide::{ByHand, Gate, Input, Moment, decide};
@@ -166,7 +166,7 @@ fn the_queue_of_a_held_execution_has_a_limit() {
         events.matches("take | unmatched a.back").count(),
         limits::WAITING_SIGNALS
     );
-    // And in bytes.
+    // The queue also has a limit in bytes.
     let mut world = World::new(&[J]);
     world.step("0s", "a.start");
     world.step("1m", "hold");

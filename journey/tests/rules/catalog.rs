@@ -1,4 +1,4 @@
-//! Whom a signal concerns when journeys have versions and are deactivated.
+//! Signal routing across journey versions and deactivations.
 
 use crate::helper::{at, compile, key, signal};
 use sojourn_journey::compiled::Compiled;
@@ -297,7 +297,7 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
     assert!(has(&customer, "active") && has(&customer, "new"));
     assert_eq!(customer.forgotten, 8);
 
-    // What is forgotten may enter again, under a number that was never used; what is remembered may not.
+    // A dropped run no longer prevents re-entry, and its number is not reused. A remembered run still prevents it.
     let shelf = Shelf {
         versions: vec![compile(EACH)],
         live: Some(1),
@@ -311,7 +311,7 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
     assert_eq!(planned("a.start", "1"), ["enter run 9 version 1"]);
     let known = planned("a.start", &kept);
     assert!(known[0].starts_with("refused re-entry"), "{known:?}");
-    // A signal of an ended run is answered `ended` while the run is remembered, and with nothing afterwards.
+    // A signal for an ended run gets `ended` while the record has the run, and matches nothing afterwards.
     assert_eq!(planned("a.up", &kept), ["ended run 8"]);
     assert_eq!(planned("a.up", "1"), [] as [&str; 0]);
 }

@@ -1,8 +1,8 @@
-//! What a signal makes known of the customer wakes conditions, times and exit rules, in whichever execution asks for it.
+//! A change to the customer re-evaluates the conditions, waits and exit rules of every execution that reads it.
 
 use crate::helper::{Step, World, check, check_all};
 
-/// Everything that may ask about the customer and needs no signal for it.
+/// Has every kind of rule that reads the customer without a signal.
 const CARE: &str = r#"
 journey: care
 entry: [{ on: a.start }]
@@ -62,7 +62,7 @@ fn an_attribute_wakes_the_execution_that_it_comes_to() {
                 "unmatched",
                 "arm one/3 2d #2",
             ),
-            // The same again arms nothing.
+            // Repeating the value arms no timer.
             (
                 "3h",
                 r#"x.y attributes={"due":"2026-01-07T08:00:00Z"}"#,
@@ -99,7 +99,7 @@ fn an_attribute_wakes_the_execution_that_it_comes_to() {
                 "var level=4 | do one/leave/0 | one>high 2 (condition one/2) | completed high high",
             ),
         ],
-        // A signal that names a transition opens that first; an older attribute changes nothing.
+        // A transition that names the signal takes precedence. An older attribute changes nothing.
         &[(
             "2h",
             r#"a.up at=-3h attributes={"tier":"gold"}"#,
@@ -129,7 +129,7 @@ fn an_identifier_that_becomes_known_wakes_too() {
     );
 }
 
-/// One execution for each order, and what is known of the customer concerns all of them.
+/// A journey with one execution per order, all of which read the customer.
 fn orders() -> String {
     CARE.replace("entry:", "instance_key: signal.data.order\nentry:")
 }
@@ -151,7 +151,7 @@ fn the_other_instances_of_the_customer_wake_too_in_the_same_decision() {
                 "started one",
                 "start one 1",
             ),
-            // Nothing comes of it in the other: it has no part.
+            // The other execution is unaffected, so it has no part in the decision.
             (
                 "1h",
                 r#"x.y {"order":"o2"} attributes={"mood":1}"#,
@@ -164,7 +164,7 @@ fn the_other_instances_of_the_customer_wake_too_in_the_same_decision() {
                 "unmatched & unmatched",
                 "arm one/3 3d | arm one/3 3d",
             ),
-            // Of an instance that is not there; and what is not new wakes no execution.
+            // The signal names an unknown instance. An unchanged value wakes no execution.
             (
                 "3h",
                 r#"x.y {"order":"o7"} attributes={"due":"2026-01-08T08:00:00Z"}"#,
@@ -235,7 +235,7 @@ stages:
 #[test]
 fn what_becomes_known_while_it_is_held_counts_when_it_goes_on() {
     let journey = orders();
-    // By a signal for another instance: nothing moves, times are those that are known now.
+    // A signal for another instance updates due times, but causes no move.
     let start: [Step<'_>; 3] = [
         ("0s", r#"a.start {"order":"o1"}"#, "started one", "*"),
         (
@@ -271,7 +271,7 @@ fn what_becomes_known_while_it_is_held_counts_when_it_goes_on() {
             ("3d", "resume", "", "resumed ann"),
             ("3d", "stop", "", "stopped one - by ann"),
         ],
-        // What came due before stays due.
+        // A timer that was already due stays due.
         &[
             (
                 "2d",
@@ -296,7 +296,7 @@ fn what_becomes_known_while_it_is_held_counts_when_it_goes_on() {
     for steps in cases {
         check(&journey, &[&start, steps].concat());
     }
-    // By a signal of its own, which waits.
+    // A signal for the held execution itself is queued.
     check(
         CARE,
         &[

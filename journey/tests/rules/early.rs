@@ -1,4 +1,4 @@
-//! What came before an execution began: attributes count always, facts with `lookback`.
+//! Data from before an execution started: attributes always count, and facts count with `lookback`.
 
 use crate::helper::{World, at, check_all, signal};
 use sojourn_journey::compile::{Journey, Known};
@@ -37,7 +37,7 @@ fn an_attribute_is_remembered_whichever_journeys_there_are() {
 #[test]
 fn a_fact_shortly_before_the_entry_counts_where_the_journey_looks_back() {
     let cases = [
-        // (journey, when the money came, when the order came, what became of it)
+        // (journey, payment time, order time, expected receipt)
         (PARCEL.to_owned(), "1m", "5m", "started sent"),
         (PARCEL.to_owned(), "1m", "11m", "started sent"),
         (PARCEL.to_owned(), "1m", "12m", "started packed"),
@@ -71,7 +71,7 @@ fn what_counted_for_one_run_counts_for_no_other() {
             .0
             .starts_with("started sent")
     );
-    // nor does what came while it lasted
+    // Facts that arrived during the previous run do not count either.
     assert_eq!(world.step("0s", "Shop.Parcel.ordered").0, "started packed");
     assert!(
         world
@@ -104,7 +104,7 @@ fn a_fact_counts_for_the_instance_that_it_is_of() {
             .0
             .starts_with("started sent")
     );
-    // one that names no instance is for all
+    // A fact without an instance applies to all instances.
     world.step("2m", &money(""));
     assert!(
         world
@@ -127,14 +127,14 @@ fn of_early_facts_the_newest_counts_and_keeps_its_own_time() {
             .starts_with("started sent")
     );
 
-    // What is newer than the early fact counts, although it is older than the start.
+    // A value newer than the early fact replaces it, even if it predates the start.
     let mut world = World::new(&[PARCEL]);
     world.step("0s", asked);
     assert_eq!(world.step("5m", "Shop.Parcel.ordered").0, "started packed");
     let (answer, _) = world.step("6m", &format!("{BOOKED} at=-2m"));
     assert_eq!(answer, "moved packed -> sent");
 
-    // The signal that begins it brings the newest.
+    // The entry signal has the newest value.
     let own = PARCEL.replace("Shop.Parcel.ordered", "Bank.Transfer.ordered");
     let mut world = World::new(&[&own]);
     world.step("0s", BOOKED);

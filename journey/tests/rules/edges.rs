@@ -1,4 +1,4 @@
-//! What lies at the very edge of a rule: each of these was found by a change of the rules that no other test noticed.
+//! Boundary cases, each found by a mutation of the rules that no other test caught.
 
 use crate::helper::{World, at, check};
 use crate::time::stage;
@@ -104,7 +104,7 @@ fn a_value_and_all_of_them_may_be_as_large_as_their_limits() {
             .step("1m", &format!(r#"{DEAL} {{"{name}":"{text}"}}"#))
             .0
     };
-    // what a value weighs beside its letters
+    // Measure a value's fixed overhead.
     assert_eq!(send(&mut world, "f0", 1), "recorded");
     let own = world.execution().facts["Crm.Deal.f0"].value.size() - 1;
     assert_eq!(send(&mut world, "f0", limits::FACT_BYTES - own), "recorded");
@@ -122,12 +122,12 @@ fn a_value_and_all_of_them_may_be_as_large_as_their_limits() {
     assert_eq!(send(&mut world, &last, left + 1), "unmatched");
     assert_eq!(send(&mut world, &last, left), "recorded");
     assert_eq!(world.execution().size(), limits::STATE_BYTES);
-    // one that takes the place of another needs no more room than that one had
+    // A replacement reuses the space of the old value.
     let other = format!(r#"{DEAL} {{"f1":"{}"}}"#, "y".repeat(3_900));
     assert_eq!(world.step("2m", &other).0, "recorded");
 }
 
-/// A stage whose action bears the data of the signal that brought the customer there again.
+/// A stage whose action includes the data of the signal that re-entered it.
 const AGAIN: &str = r#"
 journey: j
 entry: [{ on: a.start }]
@@ -169,7 +169,7 @@ fn actions_may_be_as_large_as_their_limits() {
     let events = more(&mut world, 1);
     assert!(events.contains("16 are owed already"), "{events}");
     assert_eq!(world.execution().owed.len(), 16);
-    // of those that failed fewer bytes are kept
+    // Failed actions have a lower byte limit.
     let most = limits::FAILED_BYTES / limits::ACTION_BYTES;
     for n in 1..=most + 1 {
         world.step("1m", "failed w");
@@ -269,7 +269,7 @@ fn who_has_ended_waits_for_nothing_more() {
     assert!(events.ends_with("completed end done"), "{events}");
     assert!(world.execution().timers.is_empty());
 
-    // the same, by a signal that also brings something new
+    // The same, by a signal that also brings something new.
     let mut world = World::new(&[&deadline_at_field().replace("to: two", "to: end")]);
     world.step("0s", "a.start");
     let both = r#"Crm.Deal.updated {"Won":true,"Due":"2026-01-09T08:00:00Z"}"#;

@@ -1,4 +1,4 @@
-//! Entry: who starts what, and who may not.
+//! Entry and re-entry rules.
 
 use crate::helper::{check, check_all};
 
@@ -31,7 +31,7 @@ fn nobody_known_and_no_entry_rule_is_no_match() {
             ("0s", "a.up", "no_match", ""),
             ("1m", r#"a.start {"kind":"z"}"#, "no_match", ""),
             ("2m", r#"a.start {"kind":"y"}"#, "no_match", ""),
-            // What the signal itself brings of the customer counts.
+            // The entry signal's own attributes count.
             (
                 "3m",
                 r#"a.start {"kind":"y"} attributes={"country":"NL"}"#,
@@ -131,7 +131,7 @@ fn re_entry() {
             ),
         ],
     );
-    // Side by side: the active ones get the signal, and entry rules are tried too.
+    // With concurrent re-entry, active runs get the signal and entry rules apply too.
     check(
         &journey("reentry: { mode: concurrent }"),
         &[
@@ -170,14 +170,14 @@ fn an_instance_key_tells_instances_apart() {
                 "started one",
                 "start one 1",
             ),
-            // Known: only that instance is concerned.
+            // A signal with an instance key reaches only that instance.
             (
                 "2m",
                 r#"a.start {"kind":"x","loan":"l2"}"#,
                 "moved one -> one",
                 "one>one 2 (signal one/0)",
             ),
-            // Unknown: every active one of the customer.
+            // A signal without one reaches all the customer's active instances.
             ("3m", "a.up", "moved one -> two & moved one -> two", "*"),
             ("4m", r#"a.up {"loan":"l1"}"#, "ended", ""),
             (
@@ -220,7 +220,7 @@ stages:
     end: done
 "#;
     let cases = [
-        // The signal that enters is not one that ends.
+        // The entry signal cannot also trigger an exit.
         (
             "open",
             "start one 1 | fact A.Deal.state=\"open\" | do one/enter/0",

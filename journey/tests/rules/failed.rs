@@ -62,7 +62,7 @@ fn a_retried_action_is_owed_again_and_its_result_moves_on() {
         (1, 1, 1, 1),
         "its key stays, its attempts are numbered on"
     );
-    // the result of the attempt that failed is no result of the one that follows
+    // A late result for the failed attempt does not apply to the next one.
     let (_, events) = world.step("3m", "retry score");
     assert_eq!(events, "attempt 2 busy");
     let (_, events) = world.step("4m", "done score");
@@ -95,7 +95,7 @@ fn a_new_key_is_the_number_of_the_retry_and_stays_for_its_attempts() {
     assert_eq!(key(&world), (1, next));
     world.step("3m", "retry score");
     assert_eq!(key(&world), (1, next));
-    // it fails once more, and is retried with the key that it has
+    // It fails once more, and is retried with the key that it has.
     world.step("4m", "failed score");
     assert_eq!(world.execution().failed[0].attempts, 3);
     world.step("5m", "again score");
@@ -180,7 +180,7 @@ fn an_ended_execution_keeps_its_failed_actions() {
         "failed no | incident end/enter/0: action failed at attempt 1: no"
     );
     let number = world.execution().failed[0].number;
-    // other commands are refused as ever
+    // Other commands are still refused.
     assert!(
         world
             .step("4m", "hold")

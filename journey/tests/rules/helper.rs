@@ -1,4 +1,4 @@
-//! The one helper: a table of steps on a simulation, with every event written short.
+//! Runs tables of steps in a simulation, and formats the events compactly for comparison.
 
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::compiled::Compiled;
@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// Where every clock starts.
 pub const START: i64 = 1_767_600_000_000_000;
 
-/// One step: (when, since the start; what; which answer; which events).
+/// A step: its time since the start, its input, the expected answer and the expected events.
 ///
 /// What: `TYPE`, `TYPE {json}`, `TYPE {json} id=… at=-1h of=ID and=NAME:VALUE attributes={json}`, `wait`, `hold`, `resume`, `stop OUTCOME`,
 /// `override STAGE`, `override+ STAGE` (with actions), `visit N override STAGE`, `done ACTION`, `failed ACTION`,
@@ -69,7 +69,7 @@ pub fn map(json: &str) -> BTreeMap<String, Value> {
     }
 }
 
-/// A signal written short, at a time.
+/// Parses a signal in the notation of [`Step`].
 pub fn signal(text: &str, id: &str, now: Time) -> Signal {
     let (kind, mut rest) = text.split_once(' ').unwrap_or((text, ""));
     let mut signal = Signal {
@@ -112,7 +112,7 @@ pub fn signal(text: &str, id: &str, now: Time) -> Signal {
     signal
 }
 
-/// A simulation whose events are written down.
+/// A simulation that records its events.
 pub struct World {
     pub simulation: Simulation<'static>,
     log: Rc<RefCell<Vec<String>>>,
@@ -177,7 +177,7 @@ impl World {
         )
     }
 
-    /// Makes one step; gives the answer and the events.
+    /// Runs a step, and returns the answer and the events.
     pub fn step(&mut self, when: &str, what: &str) -> (String, String) {
         let now = at(when);
         assert!(
@@ -294,7 +294,7 @@ impl World {
             .unwrap_or_default()
     }
 
-    /// The number of a failed action; of one that has not failed, the number that is given, or 999.
+    /// The number of the named failed action. Falls back to parsing `action` as a number, and then to 999.
     fn failed(&self, action: &str) -> u64 {
         let failed = self.execution().failed.iter();
         let mut of_name = failed
@@ -313,7 +313,7 @@ impl World {
     }
 }
 
-/// The answer to a signal, written short.
+/// Formats a signal's outcome compactly.
 pub fn answer(outcome: &SignalOutcome) -> String {
     let parts: Vec<String> = outcome.parts.iter().map(|p| p.fate.to_string()).collect();
     let text = if parts.is_empty() {
@@ -328,7 +328,7 @@ pub fn answer(outcome: &SignalOutcome) -> String {
     }
 }
 
-/// Given a journey, when these steps are made, then these answers and events.
+/// Runs the steps on a journey, and checks each answer and its events.
 pub fn check(journey: &str, steps: &[Step<'_>]) -> World {
     check_all(&[journey], steps)
 }
@@ -352,7 +352,7 @@ pub fn check_all(journeys: &[&str], steps: &[Step<'_>]) -> World {
     world
 }
 
-/// An event in a few letters; `None` for what the simulation itself adds (it does no actions).
+/// Formats an event compactly; `None` for events that only the simulator adds.
 pub fn short(event: &Event) -> Option<String> {
     let place = |p: &str| p.replace("stage/", "").replace("/transition/", "/");
     Some(match &event.what {

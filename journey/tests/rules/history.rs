@@ -1,4 +1,4 @@
-//! Imported history: the state becomes what it would have been at the time, and nothing is owed for the past.
+//! Imported history produces the state that it would have at the time, but no actions.
 
 use crate::helper::{World, at, compile, key, short, signal};
 use proptest::prelude::*;

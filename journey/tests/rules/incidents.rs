@@ -1,4 +1,4 @@
-//! Incidents end when their cause is gone, and otherwise by hand.
+//! Incidents end when their cause goes away, or when they are cleared manually.
 
 use crate::helper::{World, compile, key, signal};
 use sojourn_journey::decide::{Input, Moment, decide};
@@ -113,11 +113,11 @@ fn an_action_that_would_be_tried_later_is_tried_at_once_or_skipped_by_hand() {
     );
     let owed = &world.execution().owed[0];
     assert_eq!((owed.next, owed.attempts, owed.before), (None, 1, 1));
-    // nothing has failed since
+    // Nothing has failed since.
     let (answer, _) = world.step("1m", &again);
     assert!(answer.contains("it is still pending"), "{answer}");
 
-    // it need not have been tried to be skipped: its endpoint may be away
+    // An action can be skipped before its first attempt, since its endpoint may be down.
     let (answer, _) = world.step("2m", &format!("skip {number}"));
     assert_eq!(answer, "");
     assert!(world.execution().owed.is_empty() && world.execution().failed.is_empty());

@@ -1,5 +1,5 @@
-//! The rules, as tables: given a journey, when this happens, then these events.
-//! Every sentence of the language's page that says what a signal, a time or a command does has a case here.
+//! Table-driven tests of the rules. Every statement in docs/language.md about the effect of a signal, timer or command has a
+//! case here.
 
 mod actions;
 mod adoption;

@@ -1,4 +1,4 @@
-//! Who is in an audience, and which changes journeys hear of.
+//! Audience membership, and the changes that are announced to journeys.
 
 use crate::helper::{START, World, at, compile, key, signal};
 use sojourn_journey::activity::Collector;
@@ -76,7 +76,7 @@ fn is_member(world: &World) -> bool {
     world.simulation.audiences_of(&key()) == ["a"]
 }
 
-/// Makes steps, each followed by whether the customer is then a member.
+/// Runs the steps, checking after each whether the customer is a member.
 #[track_caller]
 fn check(world: &mut World, steps: &[(&str, &str, bool)]) {
     for (when, what, expected) in steps {
@@ -114,7 +114,7 @@ fn verdict(world: &World) -> Verdict {
     explained.expect("the audience").verdict
 }
 
-/// Lets the notices that are pending come, and checks that there have been none.
+/// Waits for any pending notices, and checks that none was sent.
 #[track_caller]
 fn assert_quiet(world: &mut World) {
     let now = world.simulation.clock().expect("a time");

@@ -1,4 +1,4 @@
-//! What holds for a migration at any moment of any run.
+//! Properties that hold for a migration at any point in any run.
 
 use crate::migrating::{Run, journey};
 use proptest::prelude::*;

@@ -1,4 +1,4 @@
-//! Of several values the newest by event time counts, in whichever order they arrive.
+//! The newest value by event time wins, regardless of arrival order.
 
 use crate::helper::{World, check, signal};
 use proptest::prelude::*;
@@ -29,7 +29,7 @@ fn var(world: &World, name: &str) -> String {
 #[test]
 fn a_variable_keeps_the_value_with_the_newest_event_time() {
     let steps = [
-        // (when it arrives, what, how long before it occurred, the state then)
+        // (arrival time, value, age on arrival, expected value)
         ("1h", "open", "0s", "open"),
         ("2h", "closed", "90m", "open"), // before the newest
         ("3h", "waiting", "0s", "waiting"),
@@ -44,7 +44,7 @@ fn a_variable_keeps_the_value_with_the_newest_event_time() {
         world.step(when, &what);
         assert_eq!(var(&world, "state"), expected, "{when} {state}");
     }
-    // its key, which is the same for the whole execution, is not noted again and again
+    // The instance key never changes, so its event time is not recorded repeatedly.
     let notes = world.execution().facts.keys().cloned();
     assert_eq!(notes.collect::<Vec<_>>(), ["vars.state"]);
 }
@@ -102,7 +102,7 @@ fn an_older_value_is_no_news() {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// In whichever order signals arrive, variables and facts know the newest value; of equally new ones, the last.
+    /// Variables and facts have the newest value, regardless of arrival order. Ties go to the last to arrive.
     #[test]
     fn the_order_of_arrival_does_not_matter(values in prop::collection::vec((0..20i64, 0..4i64), 1..12)) {
         let journey = DESK.replace("instance_key: signal.data.order\n", "");
@@ -116,7 +116,7 @@ proptest! {
             let what = format!(r#"a.n.x {{"state":{value}}}"#);
             world.simulation.signal(&signal(&what, &format!("n{n}"), occurred));
         }
-        // the last of the newest
+        // The last of the newest.
         let newest = values.iter().max_by_key(|(hour, _)| *hour).map(|(_, value)| Value::Int(*value));
         let state = world.execution();
         prop_assert_eq!(state.vars.get("state"), newest.as_ref());

@@ -1,4 +1,4 @@
-//! What holds whatever happens: worlds made by chance, with a journey that has everything in it.
+//! Property tests that run random inputs through a journey with every kind of rule.
 
 use crate::helper::{World, compile, key};
 use proptest::prelude::*;
@@ -43,7 +43,7 @@ stages:
     end: done
 "#;
 
-/// What a world is made of: hours that pass, and what then happens.
+/// Random steps, each a delay in hours followed by an input.
 fn steps() -> impl Strategy<Value = Vec<(u32, String)>> {
     let kinds = [
         "a.start", "a.up", "a.p", "a.q", "a.back", "a.end", "a.gone", "x.y",
@@ -115,7 +115,7 @@ fn states(world: &World, of: &Key) -> Vec<Execution> {
 proptest! {
     #![proptest_config(ProptestConfig { cases: 96, failure_persistence: None, ..ProptestConfig::default() })]
 
-    /// `evolve` of decided events gives the state that decided them, number by number and without gaps.
+    /// Events are numbered without gaps, and replaying them reproduces the state.
     #[test]
     fn a_timeline_replayed_is_the_state(steps in steps()) {
         let world = run(&steps);
@@ -152,7 +152,7 @@ proptest! {
         world.step(&now(hours), "wait");
     }
 
-    /// What events say is owed, one by one, is what the state says is owed.
+    /// The pending effects tracked event by event match those derived from the state.
     #[test]
     fn effects_handed_out_step_by_step_are_what_is_owed(steps in steps()) {
         use sojourn_journey::event::{ActionOutcome, EventKind};
@@ -196,7 +196,7 @@ proptest! {
         }
     }
 
-    /// A timer that the state does not have, or of an old visit, or before its time, changes nothing.
+    /// Unknown, stale and early timers change nothing.
     #[test]
     fn a_stale_or_early_timer_changes_nothing(steps in steps()) {
         let world = run(&steps);
@@ -236,8 +236,8 @@ proptest! {
         }
     }
 
-    /// At every moment: an incident of an action belongs to one that failed, is tried again by hand, or keeps failing; no two things
-    /// owed or failed have one number, nor one key.
+    /// An action's incident always refers to one that has failed, is being retried manually or keeps failing. Pending and
+    /// failed actions have unique numbers and keys.
     #[test]
     fn an_incident_of_an_action_belongs_to_one(steps in steps()) {
         let world = run(&steps);
@@ -263,7 +263,7 @@ proptest! {
         prop_assert_eq!(run(&steps).events(), run(&steps).events());
     }
 
-    /// No event on no state makes `evolve` fail, also events that no rule would give there.
+    /// `evolve` accepts any event in any state, even one that the rules would never produce there.
     #[test]
     fn evolve_is_total(one in steps(), other in steps()) {
         let (one, other) = (run(&one), run(&other));

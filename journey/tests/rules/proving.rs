@@ -1,4 +1,4 @@
-//! What people see of a text before it is published: trials, differences.
+//! Trials and diffs, which let authors check a journey before publishing it.
 
 use crate::helper::compile;
 use sojourn_journey::changes::{ChangeKind, changes, ways};
@@ -45,7 +45,7 @@ fn what_a_trial_found_is_a_test_that_passes_and_notices_a_change() {
         let before = testfile::run(tests, &compiled).expect("the example's tests");
         let steps = |r: &testfile::TestReport| r.tests.iter().map(|t| t.steps).collect::<Vec<_>>();
         assert_eq!(steps(&report), steps(&before));
-        // it says all that can be expressed: written again, it is the same
+        // The generated file is complete, so generating it again changes nothing.
         assert_eq!(tried(again, &compiled).as_test, *again);
     }
     let text = COLOUR;
@@ -103,7 +103,7 @@ fn a_trial_says_what_can_come_next() {
         ]
     );
     assert!(next.due.is_some());
-    // a condition waits for facts: signals that bring them
+    // For a condition that waits for facts, the signals that set them are suggested.
     let next = after(&format!("{started}\n      - override: live"));
     let signals: Vec<String> = next.signals.iter().map(short).collect();
     assert_eq!(
@@ -133,7 +133,7 @@ fn a_step_that_cannot_be_made_ends_its_test_with_its_place() {
     assert_eq!((problem.line, problem.column), (8, 9), "{problem}");
     assert!(problem.message.contains("scoring"), "{problem}");
     assert_eq!(trial.as_test, "");
-    // what was possible before it still says what can come next
+    // Next steps are still suggested for the state before the error.
     assert!(!trial.tests[0].next.signals.is_empty());
 }
 
@@ -160,7 +160,7 @@ stages:
     assert!(text.contains("bytes of events"), "{text}");
 }
 
-/// A part of the text, what it becomes, the stage (or nothing), and the sentence.
+/// The text to replace, its replacement, the stage (if any) and the expected description.
 const CHANGES: [(&str, &str, &str, &str); 10] = [
     (
         "after: 11d",
@@ -262,10 +262,10 @@ fn a_way_is_found_again_in_another_text() {
     let place = |n: usize| format!("stage/nudged/transition/{n}");
     assert_eq!(found.get(&place(0)), Some(&place(1)), "{found:#?}");
     assert_eq!(found.get(&place(1)), Some(&place(2)), "{found:#?}");
-    // all others are where they were
+    // All others are where they were.
     let moved = found.iter().filter(|(old, new)| old != new);
     assert_eq!(moved.count(), 2, "{found:#?}");
-    // one that leads elsewhere is another way
+    // A transition with a new target counts as a different transition.
     let elsewhere = text.replacen(
         "{ to: abandoned, after: 11d }",
         "{ to: expired, after: 11d }",

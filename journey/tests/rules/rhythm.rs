@@ -1,4 +1,4 @@
-//! Repeats in virtual time: their rhythm, how often, and what was missed.
+//! The schedules, limits and missed rounds of repeats.
 
 use crate::helper::{World, check, signal};
 use crate::time::stage;
@@ -36,7 +36,7 @@ fn a_repeat_fires_in_its_rhythm_at_most_so_often() {
 
 #[test]
 fn a_repeat_that_missed_several_fires_once_and_goes_on_in_its_rhythm() {
-    // While it is held, its time passes three times.
+    // Three rounds come due during the hold.
     check(
         &stage(
             "    repeat: [{ every: 3d, do: [{ log: { text: again } }] }]\n    transitions: [{ to: end, on: a.up }]",

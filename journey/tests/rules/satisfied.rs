@@ -1,4 +1,4 @@
-//! Conditions beside a trigger: what time has satisfied stays so, and a signal that came too early is named.
+//! Triggers with conditions: a timed trigger stays satisfied, and a signal that arrives too early is reported.
 
 use crate::helper::{World, check};
 use crate::time::stage;
@@ -19,7 +19,7 @@ fn what_time_has_satisfied_waits_for_its_condition_alone() {
             let mut world = World::new(&[&journey]);
             world.step("0s", "a.start");
             world.step("0s", "a.sent");
-            // What is known before its time opens nothing.
+            // A condition that is true early does not fire the transition.
             world.step(
                 "1h",
                 r#"Crm.Check.updated {"ok":true} attributes={"checked":true}"#,
@@ -36,7 +36,7 @@ fn what_time_has_satisfied_waits_for_its_condition_alone() {
                 way.text,
                 format!("to `end`: waits until `{when}` (does not hold)")
             );
-            // What comes after the time neither ends an absence nor drops it.
+            // A signal after the period does not cancel the absence.
             world.step("3d", "m.paid");
             let yes = r#"Crm.Check.updated {"ok":true} attributes={"checked":true}"#;
             let (answer, _) = world.step("4d", yes);
@@ -129,7 +129,7 @@ fn why_says_that_a_number_came_as_a_text() {
     }
 }
 
-/// As an earlier version left it: all signals have come, the condition has come to hold, and nobody looked.
+/// An earlier release could leave a completed pattern untaken although its condition had become true.
 #[test]
 fn an_execution_that_was_left_behind_goes_on_with_its_next_signal() {
     use crate::helper::{at, compile, signal};

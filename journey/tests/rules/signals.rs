@@ -4,7 +4,7 @@ use crate::helper::{Step, check};
 use sojourn_journey::limits;
 use sojourn_journey::why::Waiting;
 
-/// A loan of two stages and an end, with everything that a signal can meet.
+/// A loan journey with two stages and an end, which exercises every rule for signals.
 const LOAN: &str = r#"
 journey: loan
 entry:
@@ -51,7 +51,7 @@ fn rule_1_a_duplicate_changes_nothing_and_gets_the_first_answer() {
                 "duplicate: moved one -> three",
                 "",
             ),
-            // Outlives the run, and has nothing to do with the content.
+            // Deduplication outlives the run, and ignores the signal's content.
             (
                 "3m",
                 r#"a.start {"form":"other"} id=x"#,
@@ -74,7 +74,7 @@ fn rule_2_facts_and_variables_are_updated() {
                 "recorded",
                 r#"fact Books.Invoice.Status="Open""#,
             ),
-            // The same value again is no change of a value.
+            // Repeating a value is not a change.
             (
                 "2m",
                 r#"Books.Invoice.updated {"Status":"Open"}"#,
@@ -150,7 +150,7 @@ fn rule_4_the_first_transition_that_names_the_signal_and_holds_is_taken_once() {
         LOAN,
         &[
             ENTER,
-            // The first one's `when` is unknown: it does not hold, and is no error; the second is taken.
+            // An unknown `when` counts as false rather than as an error, so the second transition is taken.
             (
                 "1m",
                 r#"a.up {"n":2}"#,
@@ -279,7 +279,7 @@ stages:
         &[
             ("0s", "a.start", "started one", "start one 1"),
             ("1m", r#"a.up {"n":1}"#, "unmatched", "*"),
-            // The same trouble again is the same incident.
+            // Repeating the error does not raise another incident.
             ("2m", r#"a.up {"n":1}"#, "unmatched", "unmatched a.up"),
             ("3m", r#"a.up {"n":"1"}"#, "moved one -> two", "*"),
         ],
@@ -320,7 +320,7 @@ fn a_pattern_of_all_opens_in_any_order_within_its_time() {
             ),
         ],
     );
-    // Out of its window: progress is dropped, and nothing opens it in this visit.
+    // After the window closes, progress is dropped and the transition cannot fire in this visit.
     check(
         PATTERNS,
         &[
@@ -388,7 +388,7 @@ fn a_whole_pattern_opens_when_its_condition_comes_to_hold() {
             ("0s", "a.start", "started one", "start one 1"),
             ("1h", "p.a", "unmatched", "saw one/0 #0"),
             ("2h", "p.b", "unmatched", "saw one/0 #1"),
-            // They came in time, and stay: neither one more nor the end of their time drops them.
+            // The pattern was completed in time, so neither another signal nor the end of the window resets it.
             ("25h", "p.b", "unmatched", "unmatched p.b"),
         ];
         let text = journey(trigger, "Crm.Check.ok");
@@ -406,11 +406,11 @@ fn a_whole_pattern_opens_when_its_condition_comes_to_hold() {
             yes.1,
             r#"fact Crm.Check.ok=true | keep by="ann" | one>end 2 (condition one/0) | completed end done"#
         );
-        // The same by what becomes known of the customer.
+        // A change to the customer can satisfy the condition too.
         let mut world = check(&journey(trigger, "customer.checked"), &papers);
         let (answer, _) = world.step("26h", r#"x.y attributes={"checked":true}"#);
         assert_eq!(answer, "moved one -> end");
-        // Not before the pattern is whole.
+        // The transition does not fire until the pattern is complete.
         let mut world = check(&text, &papers[..2]);
         let (answer, _) = world.step("3h", r#"Crm.Check.updated {"ok":true}"#);
         assert_eq!(answer, "recorded");
@@ -519,7 +519,7 @@ stages:
         most + 1
     );
     assert_eq!(events, text);
-    // The move is made all the same: what is not taken neither causes a move nor prevents one.
+    // The move still happens: a rejected value neither causes nor prevents one.
     let (fate, events) = world.step("3m", &signal("b.go", most + 1));
     assert!(fate.starts_with("moved one -> end"), "{fate}");
     assert!(
@@ -578,7 +578,7 @@ fn a_number_is_the_same_value_however_it_is_written() {
                 "recorded",
                 "*",
             ),
-            // Beyond 2^53 a whole number is not the nearest other number.
+            // Above 2^53, an integer differs from the nearest double.
             (
                 "4m",
                 r#"Books.Invoice.updated {"Status":9007199254740993}"#,

@@ -54,7 +54,7 @@ fn a_tally_counts_customers_outcomes_and_completed_visits() {
     let stage = |name: &str| counted.stages.get(name).cloned().unwrap_or_default();
     assert_eq!((counted.started, counted.moves()), (3, 4));
     assert_eq!(counted.active(), 1);
-    // in an end are those who reached it
+    // An end stage counts everyone who reached it.
     let here = ["one", "two", "end", "late"].map(|name| stage(name).here);
     assert_eq!(here, [0, 1, 1, 1]);
     let completed = ["one", "two", "end"].map(|name| stage(name).time.count());
@@ -222,7 +222,7 @@ fn attributes_are_merged_newest_by_event_time_within_limits() {
         (customer.clone(), change)
     };
     tell(r#"{"city":"Delft","age":1}"#, "2d");
-    // Older: does not replace, but a key that is new is taken.
+    // An older signal adds new attributes, but does not replace existing ones.
     let (customer, _) = tell(r#"{"city":"Ghent","name":"Ann"}"#, "1d");
     let text = |c: &Customer, name: &str| c.attributes[name].value.to_text();
     assert_eq!(
@@ -274,7 +274,7 @@ fn identifiers_have_one_written_form_and_a_hash() {
     let long = "x".repeat(limits::IDENTIFIER_VALUE_BYTES);
     assert!(Identifier::new("id", &long).is_ok());
     assert!(Identifier::new("id", &format!("{long}x")).is_err());
-    // By hand: the bytes of the layout, hashed.
+    // Hash the documented byte layout directly.
     let bytes = b"\x00\x01w\x00\x02id\x00\x02c1";
     assert_eq!(
         customer_hash("w", &key()),
@@ -331,7 +331,7 @@ fn a_span_in_the_table_is_what_it_says() {
     assert_eq!(at("1d"), Time(START).plus(after("24h")));
 }
 
-/// Worked out with another implementation of xxh3 (Python's xxhash): what places a customer can never change.
+/// The expected values come from Python's xxhash. The hash determines a customer's shard, so it must never change.
 #[test]
 fn the_hash_that_places_a_customer_never_changes() {
     let long = "x".repeat(limits::IDENTIFIER_VALUE_BYTES);

@@ -59,7 +59,7 @@ fn a_test_file_passes_or_says_what_differs_and_where() {
     );
 }
 
-/// A journey in which something goes wrong, a goal and values are there to be expected.
+/// A journey with an incident, a goal and values for tests to check.
 const PARCEL: &str = r#"
 journey: parcel
 goal: { stage: sent, within: 2d }
@@ -86,7 +86,7 @@ fn a_test_file_expects_facts_kept_values_the_goal_and_incidents() {
         )
     };
     let weighed = "{ signal: Depot.Goods.weighed, data: { weight: 5 }, expect: { facts: { Depot.Goods.weight: 5.0 }, goal: none } }";
-    // (steps after the start, what is not as expected)
+    // (steps after the start, expected failures)
     let cases: [(&[&str], &[&str]); 8] = [
         (
             &[
@@ -128,7 +128,7 @@ fn a_test_file_expects_facts_kept_values_the_goal_and_incidents() {
             &["{ after: 1h, expect: { incident: depot } }"],
             &["incident: expected one containing `depot`, found `none`"],
         ),
-        // What the test itself had fail is expected.
+        // A failure that the test supplies is not an unexpected incident.
         (&["{ result: { action: label, is: failed } }"], &[]),
     ];
     let compiled = compile(PARCEL);

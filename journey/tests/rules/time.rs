@@ -228,7 +228,7 @@ fn absence_after_a_signal_starts_at_that_signal() {
                 "unmatched",
                 "saw one/0 #0 | arm one/0 10d #2",
             ),
-            // The span runs from the first.
+            // The period starts with the first signal.
             ("9d", "m.opened", "unmatched", "unmatched m.opened"),
             (
                 "10d",
@@ -399,7 +399,7 @@ fn a_time_that_the_first_signal_gives_is_armed_once_and_stays() {
                 "started one",
                 r#"start one 1 | var due="2026-01-10T08:00:00Z" | arm one/0 4d | arm one/1 5d"#,
             ),
-            // Another signal's `due` is not that of the visit's begin; a variable is looked at again.
+            // A later signal's `due` does not replace that of the visit's first signal, but a variable is read again.
             (
                 "1d",
                 r#"a.x {"due":"2026-01-20T08:00:00Z","until":"2026-01-08T08:00:00Z"}"#,
@@ -445,7 +445,7 @@ fn an_absence_is_settled_once_whatever_becomes_of_its_time() {
         "stages:",
         "variables: { due: { type: time, from: signal.data.due }, n: { from: signal.data.n } }\nstages:",
     );
-    // The signal came: another value, and another time, do not make it absent again.
+    // Once the signal has arrived, changing the time does not restart the absence.
     check(
         &journey,
         &[

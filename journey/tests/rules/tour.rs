@@ -1,4 +1,4 @@
-//! The example of the language's page, from entry to end.
+//! Runs the example in docs/language.md from entry to end.
 
 use crate::helper::check;
 

@@ -20,7 +20,6 @@ pub type ActiveTimes = BTreeMap<String, BTreeSet<Time>>;
 pub struct Times {
     compiled: Arc<Compiled>,
     state: Arc<Execution>,
-    /// The result.
     pub found: ActiveTimes,
 }
 

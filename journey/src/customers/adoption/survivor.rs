@@ -17,7 +17,6 @@ use std::collections::VecDeque;
 pub struct Position {
     /// The execution.
     pub id: ExecutionId,
-    /// Its stage.
     pub stage: String,
     /// When its visit began (`at`).
     pub since: Time,

@@ -32,7 +32,6 @@ pub struct Audience {
     pub name: String,
     /// The name that people see.
     pub title: Option<String>,
-    /// What it is for.
     pub description: Option<String>,
     /// The condition that members meet.
     pub when: Expression,

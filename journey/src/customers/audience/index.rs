@@ -33,10 +33,10 @@ pub(super) struct Tracked {
     pub(super) revision: u64,
 }
 
-/// What depends on one signal type.
+/// The audiences and tallies that depend on one signal type.
 #[derive(Debug, Default)]
 pub(super) struct Readers {
-    /// Places in [`Audiences::all`].
+    /// Indexes into [`Audiences::all`].
     pub(super) audiences: BTreeSet<usize>,
     /// Keys of tallies.
     pub(super) tallies: BTreeSet<u64>,

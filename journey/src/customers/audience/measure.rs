@@ -19,7 +19,7 @@ const UNITS: f64 = 1e6;
 /// Stands in for a count or sum whose missing signals could have been any number.
 const ANY_NUMBER: i64 = i64::MAX / 4;
 
-/// What a measure makes of its signals.
+/// How a measure aggregates its signals.
 #[derive(Debug)]
 pub(crate) enum Kind {
     Happened,

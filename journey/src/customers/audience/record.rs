@@ -22,7 +22,7 @@ pub struct Membership {
     pub key: Key,
     /// Whether the condition held when the record was last updated.
     pub member: bool,
-    /// What journeys take `member` to be. A notice is pending while the two differ.
+    /// The value of `member` that was last announced to journeys. A notice is pending while the two differ.
     pub announced: bool,
     /// When `member` last changed or, if it never has, when this entry was made.
     pub since: Time,
@@ -141,7 +141,6 @@ impl From<Record> for Memberships {
 }
 
 impl Memberships {
-    /// The contents.
     pub fn record(&self) -> &Record {
         self.0.as_deref().unwrap_or(&EMPTY)
     }

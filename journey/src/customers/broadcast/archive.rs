@@ -26,7 +26,6 @@ pub struct Archive {
 pub struct ArchivedRun {
     /// The number of its broadcast's batch.
     pub batch: u64,
-    /// Its execution.
     pub execution: ExecutionId,
 }
 

@@ -73,7 +73,6 @@ pub struct MessageOptions {
 /// Whether a waiting message may go out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// It may.
     Wanted,
     /// It waits for the first attempt of an earlier message.
     Queued,

@@ -51,9 +51,7 @@ pub struct Screened {
 pub struct Screen<'a> {
     /// The workspace's journeys.
     pub catalog: &'a dyn Catalog,
-    /// The customer.
     pub customer: &'a Customer,
-    /// The execution.
     pub execution: &'a Execution,
     /// Whether an action for an endpoint or a worker contacts the customer.
     pub is_channel: &'a dyn Fn(&event::Action) -> bool,

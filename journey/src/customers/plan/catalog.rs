@@ -23,7 +23,7 @@ pub trait Catalog {
     /// One version of a journey.
     fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>>;
 
-    /// The journeys of which an entry rule of the live version names this signal type, in a fixed order. From an index.
+    /// The journeys whose live version has an entry rule for this signal type, in a fixed order. Uses an index.
     fn listening(&self, kind: &str) -> Vec<String>;
 
     /// Whether the journey takes signals and entries.
@@ -78,14 +78,14 @@ pub trait Catalog {
 /// Whether a journey takes signals and entries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum JourneyState {
-    /// Both.
+    /// Accepts both signals and entries.
     #[default]
     Active,
     /// Deactivated with `hold` or `pause`: signals and timers wait. [`Catalog::pause`] tells whether entries do.
     Held,
     /// Deactivated with `drop`: signals are dropped, no customer enters.
     Dropped,
-    /// Deactivated with `drain`: those inside go on, no customer enters.
+    /// Deactivated with `drain`: existing executions continue, but no new ones start.
     Draining,
 }
 

@@ -12,9 +12,7 @@ use std::collections::BTreeMap;
 /// The enrolment of an audience's members in a journey.
 #[derive(Clone, Copy, Debug)]
 pub struct Enrolment<'a> {
-    /// The audience.
     pub audience: &'a str,
-    /// The journey.
     pub journey: &'a str,
     /// Whether members who have left the journey may enter again, as far as its re-entry rule allows.
     pub again: bool,

@@ -130,15 +130,12 @@ impl Changes {
 /// The effect of a turn on one execution.
 #[derive(Clone, Debug)]
 pub struct DecisionPart {
-    /// The journey.
     pub journey: String,
-    /// The instance key.
     pub instance: Option<String>,
     /// The run; 0 if none was started.
     pub run: u32,
     /// Where the execution began, if it was adopted in a merge. The engine sets this when it stores the part.
     pub origin: Option<Box<Origin>>,
-    /// Its events.
     pub events: Vec<Event>,
     /// The fate of a part without events.
     pub fate: Option<Fate>,

@@ -36,7 +36,6 @@ pub struct Context<'a> {
 /// A customer's state before a turn.
 #[derive(Clone, Copy)]
 pub struct Record<'a> {
-    /// The customer.
     pub customer: &'a Arc<Customer>,
     /// The executions that [are unsettled](Execution::is_unsettled).
     pub executions: &'a [Arc<Execution>],
@@ -66,9 +65,7 @@ pub enum Need {
 pub struct Reservation {
     /// The execution that would start.
     pub execution: ExecutionId,
-    /// Its journey.
     pub journey: String,
-    /// The cap.
     pub cap: EntryCap,
     /// The time of the entry, if the cap is a `per_day`.
     pub day: Option<Time>,

@@ -21,7 +21,6 @@ use std::sync::Arc;
 /// Asks one execution for its part of a turn.
 #[derive(Debug)]
 pub struct Question {
-    /// The execution.
     pub execution: ExecutionKey,
     /// Set if the input starts it.
     pub start: Option<Start>,
@@ -184,7 +183,6 @@ pub struct MigrationTarget {
 
 /// An execution's answer to a [`Question`].
 pub struct Decided {
-    /// Its events.
     pub events: Vec<Event>,
     /// Its state after them; `None` if it has not started.
     pub after: Option<Arc<Execution>>,

@@ -12,11 +12,8 @@ use std::sync::Arc;
 /// Identifies one of a customer's executions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ExecutionKey {
-    /// The journey.
     pub journey: String,
-    /// The instance key.
     pub instance: Option<String>,
-    /// The run.
     pub run: u32,
 }
 
@@ -145,7 +142,6 @@ impl<'a> Input<'a> {
 /// A signal, and how it reached its customer.
 #[derive(Clone, Copy, Debug)]
 pub struct Delivery<'a> {
-    /// The signal.
     pub signal: &'a Signal,
     /// The identifiers that could not be linked; `None` if linking does not apply to the signal.
     pub conflicts: Option<&'a [Conflict]>,

@@ -21,7 +21,6 @@ pub struct Replay {
 
 /// One overdue turn.
 pub struct Overdue {
-    /// The execution.
     pub execution: ExecutionKey,
     /// The timer to fire; `None` to wake the execution with [`Input::Release`].
     pub timer: Option<Timer>,

@@ -38,8 +38,8 @@ fn has_huge_double(value: &Value) -> bool {
     }
 }
 
-/// The first whole number beyond `i64`. The reader has made a double of it if it was beyond `u64` too, so only the text
-/// still says what it was.
+/// Finds the first integer that does not fit in `i64`. This scans the text, because the parser silently turns integers beyond
+/// `u64` into doubles.
 fn too_large(text: &str) -> Option<&str> {
     let bytes = text.as_bytes();
     let mut i = 0;
@@ -288,7 +288,7 @@ mod tests {
         }
         let mut bits: u64 = 0x9E37_79B9_7F4A_7C15;
         for _ in 0..2_000 {
-            // xorshift: any bits, so that all exponents are met
+            // Random bit patterns (xorshift) cover all exponents.
             bits ^= bits << 13;
             bits ^= bits >> 7;
             bits ^= bits << 17;

@@ -1,4 +1,4 @@
-//! The result of an attempt at an action. It never undoes the move that owed it.
+//! Handles the result of an attempt at an action. A failure never undoes the move that created the action.
 
 use super::{AttemptResult, Deciding};
 use crate::action_kind::Destination;
@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 
 use super::render::{result_path, status_path};
 
-/// The type of the signal that a failed action makes.
+/// The signal type that reports a failed action.
 pub const ACTION_FAILED: &str = "action.failed";
 
 impl Deciding<'_> {
-    /// One result. Fenced by attempt: that of another attempt than the current one changes nothing.
+    /// Records a result, unless it belongs to an attempt other than the current one.
     pub(super) fn action_result(&mut self, number: u64, attempt: u32, result: AttemptResult) {
         let current = |o: &&Owed| o.number == number && o.attempts.saturating_add(1) == attempt;
         let Some(owed) = self.state.owed.iter().find(current).cloned() else {
@@ -44,7 +44,7 @@ impl Deciding<'_> {
             } => {
                 self.emit(EventKind::Attempted {
                     action: number,
-                    // the number of attempts stays: the next one has the number of this one
+                    // This attempt does not count, so the next one reuses its number.
                     attempt: owed.attempts,
                     error,
                     next,
@@ -91,13 +91,13 @@ impl Deciding<'_> {
         if let Some(error) = error {
             self.failed(&owed, &error);
         }
-        // While it is held, what is due is done when it is let go.
+        // A held execution evaluates its conditions when it is resumed.
         if self.unsettled && !self.state.is_ended() {
             self.go_on();
         }
     }
 
-    /// A failed action is a signal that the journey may handle.
+    /// Passes the failure to the journey as a signal, which it may handle.
     fn failed(&mut self, owed: &Owed, error: &str) {
         if !self.compiled.listens.contains(ACTION_FAILED) {
             return;

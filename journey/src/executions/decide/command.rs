@@ -1,5 +1,5 @@
-//! What is done by hand: override, hold, resume, stop. The only input that can be refused. What is done by hand to a
-//! failed action is in `failed`.
+//! Operators' commands, such as override, hold, resume and stop. They are the only inputs that can be refused. Commands for
+//! failed actions are in `failed`.
 
 use super::moves::Why;
 use super::{ByHand, Command, Deciding, Refusal};
@@ -33,7 +33,6 @@ impl Deciding<'_> {
         })
     }
 
-    /// One command.
     pub(super) fn command(&mut self, command: &Command) -> Result<(), Refusal> {
         let by = self.accept(command)?;
         self.ignores_departures = matches!(
@@ -88,7 +87,7 @@ impl Deciding<'_> {
                 signal: None,
             },
         );
-        // Nothing follows by itself while it is held, or before those that wait.
+        // Automatic moves must not happen during a hold, or overtake waiting inputs.
         if !self.state.has_waiting() {
             self.settle(None);
         }
@@ -119,7 +118,8 @@ impl Deciding<'_> {
             actor: by.actor,
             reason: by.reason,
         });
-        // What waits is taken one by one; without any, conditions may have come to hold meanwhile.
+        // Waiting inputs are released one at a time. If there are none, check for conditions that became true during the
+        // hold.
         self.go_on();
         Ok(())
     }
@@ -147,7 +147,7 @@ pub fn check_outcome(outcome: &str) -> Result<(), Refusal> {
     )))
 }
 
-/// Names the stage that was meant, or some of those that there are.
+/// Suggests the closest stage name, or lists some valid ones.
 fn unknown_stage(to: &str, stages: &[Stage]) -> String {
     let names = || stages.iter().map(|s| s.name.as_str());
     let hint = match crate::problem::nearest(to, names()) {

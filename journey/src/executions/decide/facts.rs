@@ -1,4 +1,4 @@
-//! Rule 2: what a signal says becomes facts and variables.
+//! Rule 2: sets facts and variables from a signal.
 
 use super::Deciding;
 use crate::compiled::{Variable, VariableKind};
@@ -15,7 +15,6 @@ use crate::time::Time;
 use crate::value::Value;
 
 impl Deciding<'_> {
-    /// Takes the facts and variables of a signal.
     pub(super) fn take_facts(&mut self, signal: &Signal) {
         let compiled = self.compiled;
         for (path, value) in facts_of(signal, compiled.facts.paths.iter()) {
@@ -39,8 +38,7 @@ impl Deciding<'_> {
         }
     }
 
-    /// Takes the facts that came shortly before the execution began and count for it, except where the signal that begins
-    /// it brings a newer value.
+    /// Adopts the facts within `lookback`, unless the entry signal has a newer value.
     pub(super) fn take_early(&mut self, signal: &Signal) {
         let (compiled, customer) = (self.compiled, self.customer);
         let instance = self.state.instance.clone();
@@ -66,7 +64,7 @@ impl Deciding<'_> {
         }
     }
 
-    /// Takes the variables that follow the customer and no signal: the customer may have changed without one.
+    /// Recomputes the variables that read the customer but not the signal, since the record can change without one.
     pub(super) fn take_customer(&mut self) {
         let compiled = self.compiled;
         for variable in &compiled.variables {
@@ -82,7 +80,7 @@ impl Deciding<'_> {
         self.set_fact_of(path, value, None);
     }
 
-    /// The same with an event time of its own.
+    /// Like `set_fact`, with an explicit event time.
     pub(super) fn set_fact_of(&mut self, path: String, value: Value, occurred: Option<Time>) {
         let changed = self
             .state
@@ -105,7 +103,7 @@ impl Deciding<'_> {
 
     pub(super) fn take_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
         let Some(from) = &variable.from else { return };
-        // What a signal says is as old as the signal. What counts or gathers, by asking for variables, takes every one.
+        // A value copied from a signal is ordered by event time. Accumulators, which read variables, take every signal.
         let follows = signal.is_some() && from.uses("signal") && !from.uses("vars");
         if follows && Some(self.occurred) < self.state.value_since(&variable.name) {
             return;
@@ -151,10 +149,10 @@ impl Deciding<'_> {
         }
     }
 
-    /// Notes that the value of a variable is as new as what is decided.
+    /// Records this decision's event time as that of the variable's value.
     fn note_since(&mut self, variable: &Variable) {
         let key = self.compiled.instance_key.as_ref();
-        // within an instance its key never changes
+        // Within an instance its key never changes.
         let constant = key.is_some_and(|key| {
             let from = variable.from.as_ref();
             from.is_some_and(|from| from.source.trim() == key.source.trim())

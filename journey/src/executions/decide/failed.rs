@@ -1,6 +1,5 @@
-//! What is done by hand to an action that failed: it is tried again, or skipped. The same goes for one that would be tried
-//! again by itself, perhaps in an hour. An execution that has ended keeps its failed actions, so both can be done then too;
-//! nothing in it moves by that.
+//! Manually retries or skips an action that has failed or is waiting for an automatic retry. Both also work on an ended
+//! execution, where they cause no move.
 
 use super::render::status_path;
 use super::{Deciding, Refusal};
@@ -13,7 +12,7 @@ use crate::value::Value;
 pub(super) const SYSTEM: &str = "sojourn";
 
 impl Deciding<'_> {
-    /// A failed action is owed again.
+    /// Makes a failed action pending again, with a new series of attempts.
     pub(super) fn retry_action(
         &mut self,
         number: u64,
@@ -42,7 +41,7 @@ impl Deciding<'_> {
         Ok(())
     }
 
-    /// A failed action is not wanted any more.
+    /// Abandons a failed action.
     pub(super) fn skip_action(&mut self, number: u64, by: By) -> Result<(), Refusal> {
         self.give_up(number, &by, true);
         let failed = self.failed_action(number)?;
@@ -74,7 +73,7 @@ impl Deciding<'_> {
         Ok(())
     }
 
-    /// Keeps no more failed actions than there is room for; the latest stays in any case.
+    /// Skips the oldest failed actions until the rest fit the limits. The latest is always kept.
     pub(super) fn forget_failed(&mut self) {
         loop {
             let failed = &self.state.failed;
@@ -99,8 +98,8 @@ impl Deciding<'_> {
         }
     }
 
-    /// An action whose last attempt failed counts as failed when somebody retries or skips it: its row of attempts ends.
-    /// `untried`: also one that waits for its first attempt, perhaps behind an endpoint that takes nothing.
+    /// Marks an action that is waiting for a retry as failed, so that it can be retried or skipped manually. With `untried`,
+    /// this includes one that has not been attempted yet, for example because its endpoint is down.
     fn give_up(&mut self, number: u64, by: &By, untried: bool) {
         let waits = |o: &&Owed| o.number == number && (untried || o.next.is_some());
         if let Some(attempt) = self.state.owed.iter().find(waits).map(|o| o.attempts) {
@@ -114,7 +113,7 @@ impl Deciding<'_> {
         }
     }
 
-    /// The failed action of a number, or what would be accepted.
+    /// Looks up a failed action. The refusal lists the valid numbers.
     fn failed_action(&self, number: u64) -> Result<Failed, Refusal> {
         let failed = &self.state.failed;
         if let Some(found) = failed.iter().find(|f| f.number == number) {

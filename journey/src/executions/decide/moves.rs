@@ -1,4 +1,4 @@
-//! Moving: leaving, the transition's own actions, the new visit with its timers, entering; then what follows by itself.
+//! Moves between stages, arms the new visit's timers, and follows automatic transitions.
 
 use super::{Broken, Deciding};
 use crate::compiled::{Transition, Trigger};
@@ -16,7 +16,7 @@ use crate::split::CONVERTED;
 use crate::time::Time;
 use crate::wait::Wait;
 
-/// On whose account a move is made.
+/// The transition and signal behind a move, if any.
 #[derive(Clone, Copy)]
 pub(crate) struct Why<'a> {
     /// The transition whose values are kept and whose actions run.
@@ -51,7 +51,8 @@ impl Deciding<'_> {
         self.owe(&transition.actions, signal);
     }
 
-    /// One move: leaving actions, transition actions, the new visit, `on_move`, timers, entering actions.
+    /// Performs a move in this order: `leave` actions, the transition's actions, the new visit, `on_move`, timers, `enter`
+    /// actions.
     pub(super) fn go(&mut self, to: usize, cause: Cause, why: Why<'_>) {
         let compiled = self.compiled;
         let Some(stage) = compiled.stages.get(to) else {
@@ -74,7 +75,8 @@ impl Deciding<'_> {
         self.arrive(why.signal);
     }
 
-    /// What a new visit brings: timers, entering actions, the goal, then the end or a split.
+    /// Starts a visit: arms timers, runs `enter` actions and records goals, then ends the execution or passes a split if the
+    /// stage says so.
     pub(crate) fn arrive(&mut self, signal: Option<&Signal>) {
         let Some(stage) = self.stage() else { return };
         if stage.end.is_none() {
@@ -126,7 +128,7 @@ impl Deciding<'_> {
                 }),
                 Err(full) => self.incident(place(), format!("`{name}` {full}")),
             },
-            // What never arrived cannot be kept.
+            // A missing value is not an error; there is just nothing to keep.
             Err(Miss::Unknown(_)) => {}
             Err(Miss::Error(error)) => {
                 self.incident(place(), uncomputable(&expression.source, &error));
@@ -134,8 +136,8 @@ impl Deciding<'_> {
         }
     }
 
-    /// After something became known that no signal brought, or after a hold: exit rules that need no signal, then rule 5,
-    /// then the timers.
+    /// Re-evaluates the execution without a signal, as after a hold: first exit rules, then automatic transitions (rule 5),
+    /// then timers.
     pub(super) fn go_on(&mut self) {
         if self.is_still() || self.state.has_waiting() {
             return;
@@ -164,8 +166,8 @@ impl Deciding<'_> {
         }
     }
 
-    /// Rule 5: transitions that need no signal, or none any more, one after another. `signal`: the one being decided, for
-    /// the values and actions of a pattern whose condition it made hold.
+    /// Rule 5: takes automatic transitions until none applies. If `signal` made the condition of a completed pattern true,
+    /// that transition's values and actions can read it.
     pub(crate) fn settle(&mut self, signal: Option<&Signal>) {
         let mut moves = 0;
         self.unsettled = false;
@@ -200,7 +202,7 @@ impl Deciding<'_> {
         self.unsettled = false;
     }
 
-    /// When a wait is over that begins at `from`; `None` when it needs what has never arrived.
+    /// The due time of a wait that starts at `from`, or `None` if it depends on a missing value.
     pub(super) fn due(
         &mut self,
         place: &str,
@@ -365,8 +367,8 @@ impl Deciding<'_> {
         })
     }
 
-    /// After a change of facts or of the customer, timers whose time comes from them are armed again where that time
-    /// changed. Without a signal: what the signal of the visit's begin gave stays as it was.
+    /// Reschedules the timers whose due times have changed with the facts or the customer. No signal is in scope, so times
+    /// that were read from the visit's first signal are left alone.
     pub(super) fn rearm(&mut self) {
         let compiled = self.compiled;
         self.follow_zones();
@@ -398,7 +400,8 @@ impl Deciding<'_> {
                         }
                     }
                     Trigger::After(wait) => self.rearm_wait(visit, TimerKind::Delay, place, wait),
-                    // An absence is settled once: by its signal, or by its time. One that begins at a signal is armed there.
+                    // An absence is settled only once, by its signal or its timer. One with `after` is armed when that signal
+                    // arrives.
                     Trigger::Absent { after, within, .. } => {
                         let settled = after.is_some() || self.state.patterns.contains_key(place);
                         if self.armed(place) || !settled {
@@ -482,8 +485,8 @@ impl Deciding<'_> {
                 timer.due != due && !(timer.waits && self.due_stays),
                 timer.round.saturating_add(1),
             ),
-            // A time that is past fires once: one that fired is marked as seen until the visit ends. Of the journey's
-            // own timers none is marked, so a past one is not armed again.
+            // A past time must fire only once, so a fired timer is marked until the visit ends. Journey-level timers have no
+            // such mark, and are never re-armed in the past.
             None => (
                 due > self.at || (visit != 0 && !self.state.patterns.contains_key(place)),
                 1,
@@ -503,8 +506,7 @@ impl<'a> Deciding<'a> {
             .is_some_and(|stage| awaits_condition(stage, &self.state, base, &scope))
     }
 
-    /// The first transition of the current stage that needs no signal and holds: those of a condition alone, and those
-    /// whose trigger was satisfied before their condition held.
+    /// The current stage's first transition whose condition is true, and whose trigger is absent or already satisfied.
     fn open_condition(&mut self) -> Result<Option<&'a Transition>, Broken> {
         let compiled = self.compiled;
         let Some(number) = compiled.by_name.get(&self.state.visit.stage) else {
@@ -513,7 +515,7 @@ impl<'a> Deciding<'a> {
         let all = &compiled.stages[*number].transitions;
         for transition in all.iter().filter(|way| !way.otherwise) {
             let needs_none = satisfied(transition, &self.state, &compiled.base, &self.scope(None));
-            // `where` has tested each signal of a pattern by itself; a condition alone has none
+            // `where` was already checked as each signal arrived.
             if needs_none
                 && self.holds(&transition.place, None, [None, transition.when.as_ref()])?
             {

@@ -1,4 +1,4 @@
-//! Actions become bytes when they are decided: every attempt sends the same, and no definition is needed to send it.
+//! Renders actions when they are decided, so that every attempt sends the same bytes and needs no definition.
 
 use super::Deciding;
 use super::incident::NOT_OWED;
@@ -29,7 +29,7 @@ pub(crate) fn status_path(name: &str) -> String {
     .to_string()
 }
 
-/// The path of the fact that holds what came of it: `action.<name>.result`.
+/// The path of the fact that holds an awaited action's result: `action.<name>.result`.
 pub(crate) fn result_path(name: &str) -> String {
     format!("action.{name}.result")
 }
@@ -63,8 +63,8 @@ enum NotOwed {
 }
 
 impl Deciding<'_> {
-    /// Owes every action of a list, or says why one cannot be. Their events follow one another without others between
-    /// them: by that [`crate::owed::ready`] knows what belongs to one list.
+    /// Creates each action in a list, or records why it could not be created. The events must be consecutive, because that is
+    /// how [`crate::owed::ready`] recognises a list.
     pub(super) fn owe(&mut self, actions: &[Action], signal: Option<&Signal>) {
         let mut after = Vec::with_capacity(actions.len());
         for action in actions {
@@ -101,7 +101,7 @@ impl Deciding<'_> {
         if self.has(Feature::NewestResult) {
             self.emit(notes::newest_action(name, number));
         }
-        // The result of an earlier run of the same action is no result of this one.
+        // Clear the result left by an earlier run of the same action.
         if self.state.facts.contains_key(&result_path(name)) {
             self.set_fact(result_path(name), Value::Null);
         }
@@ -114,7 +114,7 @@ impl Deciding<'_> {
         self.set_fact(status_path(name), Value::String(status.to_owned()));
     }
 
-    /// The action as it is to be done, or why it cannot be.
+    /// Renders an action's recipient and body.
     pub(super) fn rendered(
         &self,
         action: &Action,
@@ -232,7 +232,7 @@ fn base_for<'b>(action: &Action, base: &'b Base, scope: &Scope<'_>) -> Cow<'b, B
     }
 }
 
-/// A task says when it was opened and when it is due: `due: 2d` counts from now.
+/// Adds a task's opening and due times. A relative time such as `due: 2d` counts from now.
 fn task(body: &mut Value, base: &Base, now: Time) {
     let Value::Map(body) = body else { return };
     if let Some(due) = body.get_mut("due") {

@@ -1,4 +1,4 @@
-//! A signal: facts, exit rules, transitions that name it, automatic moves, or nothing.
+//! Processes a signal: sets facts, then tries exit rules, the transitions that name it, and automatic moves.
 
 use super::{Broken, Deciding, Gate};
 use crate::compiled::{Compiled, Exit, Reentry, Transition, Trigger};
@@ -10,18 +10,16 @@ use crate::notes;
 use crate::plan::DROPS_SIGNALS;
 use crate::signal::Signal;
 
-/// What a transition makes of a signal.
 enum Match {
-    /// It does not concern it, or its conditions do not hold.
+    /// The signal does not match the trigger or its conditions.
     No,
-    /// Its pattern saw it; it does not open yet.
+    /// The signal changes the trigger's progress, but does not fire the transition.
     Saw(Vec<EventKind>),
-    /// It opens.
+    /// The signal fires the transition.
     Opens(Vec<EventKind>),
 }
 
 impl Deciding<'_> {
-    /// One signal on this execution.
     pub(super) fn signal(&mut self, signal: &Signal) {
         if self.state.is_ended() {
             return;
@@ -49,7 +47,7 @@ impl Deciding<'_> {
         self.apply_signal(signal, true);
     }
 
-    /// Puts a signal behind those that wait, if there is room.
+    /// Queues a signal, or refuses it if the queue is full.
     pub(super) fn queue(&mut self, signal: &Signal) {
         self.enqueue(signal);
         // The customer was active, whenever the signal is decided and even if there is no room for it.
@@ -84,7 +82,7 @@ impl Deciding<'_> {
         }
     }
 
-    /// Rules 2 to 6. `reported`: a signal that came from outside and is recorded as unmatched when it does nothing.
+    /// Applies rules 2 to 6. `reported` is set for external signals, which are recorded as unmatched if they have no effect.
     pub(super) fn apply_signal(&mut self, signal: &Signal, reported: bool) {
         self.changed = false;
         self.by_timer = false;
@@ -96,7 +94,7 @@ impl Deciding<'_> {
                 && !self.state.awaits_wake());
         let before = self.events.len();
         self.take_facts(signal);
-        // What cannot be computed causes no move; the incident is recorded.
+        // An evaluation error has already raised an incident, and causes no move.
         let moved = self.react(signal).unwrap_or_default();
         if (self.changed || self.customer_new) && !self.state.is_ended() {
             self.rearm();
@@ -122,13 +120,13 @@ impl Deciding<'_> {
         }
     }
 
-    /// Whether what was seen at this place is a signal of `on` that came before its condition held: it did nothing.
+    /// Whether a `Seen` event at this place only notes an `on` signal that arrived before its condition was true.
     fn came_early(&self, place: &str) -> bool {
         let mut ways = self.stage().into_iter().flat_map(|s| &s.transitions);
         ways.any(|way| way.place == place && matches!(way.trigger, Trigger::Any(_)))
     }
 
-    /// The entry signal: it sets facts and variables, visit 1 begins, and rule 5 follows.
+    /// Processes the entry signal: sets facts and variables, starts the first visit, and takes automatic transitions.
     pub(crate) fn begin(&mut self, signal: &Signal) {
         self.ignores_departures = true;
         if self.waited {
@@ -140,7 +138,7 @@ impl Deciding<'_> {
         self.take_facts(signal);
         self.arm_journey(Some(signal));
         self.arrive(Some(signal));
-        // Of the exit rules those are tried that need no signal: the one that enters is not one that ends.
+        // Try only the exit rules without `on`, so that the entry signal cannot also trigger an exit.
         if !self.state.is_ended()
             && let Ok(false) = self.unnamed_exits(Some(signal))
         {
@@ -148,8 +146,8 @@ impl Deciding<'_> {
         }
     }
 
-    /// The customer record was changed by a signal for others. What came due before stays due, and nothing moves
-    /// while it is held: then conditions are tried when it goes on.
+    /// Reacts to a change that another execution's signal made to the customer. During a hold, overdue timers stay due, and
+    /// conditions are not evaluated until the release.
     pub(super) fn customer_changed(&mut self) {
         if self.state.is_ended() || !self.compiled.wakes_on_customer {
             return;
@@ -164,7 +162,7 @@ impl Deciding<'_> {
         }
     }
 
-    /// Rules 3 to 5. Whether it moved or ended.
+    /// Applies rules 3 to 5. Returns whether the signal triggered a move or an exit.
     fn react(&mut self, signal: &Signal) -> Result<bool, Broken> {
         let moved = match self.exits(signal) {
             Ok(true) => return Ok(true),
@@ -182,7 +180,7 @@ impl Deciding<'_> {
         Ok(moved)
     }
 
-    /// Rule 3, for a signal: rules that name it, and where something changed those that name none.
+    /// Rule 3: tries the exit rules that name the signal and, if any value has changed, those without `on`.
     fn exits(&mut self, signal: &Signal) -> Result<bool, Broken> {
         let all = self.changed || self.customer_new;
         self.first_exit(Some(signal), |exit| {
@@ -216,9 +214,9 @@ impl Deciding<'_> {
         Ok(false)
     }
 
-    /// Rule 4: the first transition that opens is taken. What patterns before it saw is gone with the visit; where none
-    /// opens, all of it is kept. One with `on` and without `to` pre-empts only the other `on` transitions: `all`, `sequence`
-    /// and `absent` still count the signal, or they would wait for it in vain.
+    /// Rule 4: takes the first transition that fires. The progress of other patterns is recorded only if the visit continues.
+    /// A transition with `on` and without `to` pre-empts only the other `on` transitions: `all`, `sequence` and `absent`
+    /// still count the signal, or they would wait for it in vain.
     fn transitions(&mut self, signal: &Signal) -> Result<bool, Broken> {
         let Some(stage) = self.stage() else {
             return Ok(false);
@@ -282,7 +280,7 @@ impl Deciding<'_> {
                 if self.holds(place, Some(signal), [None, when])? {
                     return Ok(Match::Opens(Vec::new()));
                 }
-                // the first that comes before its condition holds is noted, for `why`
+                // Record the first signal that arrives before its condition is true, so that `why` can report it.
                 let early =
                     transition.to.is_some() && when.is_some_and(|when| !when.uses("signal"));
                 Ok(if early && !self.state.patterns.contains_key(place) {
@@ -298,7 +296,7 @@ impl Deciding<'_> {
                 }
                 let (step, note) = self.satisfy_entry(transition, kinds, fitting);
                 let open = (0..kinds.len()).filter(|s| !self.saw(place, *s)).count();
-                // what was whole in time stays so
+                // A pattern that was completed within its window stays complete.
                 if open > 0
                     && let Some(late) = self.out_of_window(place, within.as_ref())?
                 {
@@ -312,7 +310,7 @@ impl Deciding<'_> {
             }
             Trigger::Sequence { kinds, within, .. } => {
                 let next = self.state.patterns.get(place).map_or(0, Vec::len);
-                // A whole sequence is tried again by a signal of its last type.
+                // A signal of the last type re-evaluates a completed sequence.
                 let step = if next < kinds.len() { Some(next) } else { None };
                 let expected = step.unwrap_or(kinds.len().saturating_sub(1));
                 if kinds.get(expected) != Some(&signal.kind)
@@ -348,7 +346,7 @@ impl Deciding<'_> {
                     && !self.state.patterns.contains_key(place);
                 if *kind == signal.kind && (waits || open) {
                     let came = self.holds(place, Some(signal), [where_, None])?;
-                    // Step 0 begins the span where one does; what ends it comes after.
+                    // With `after`, step 0 starts the period and step 1 cancels it.
                     let step = u32::from(after.is_some());
                     return Ok(if came {
                         self.saw_step(place, step)
@@ -387,7 +385,7 @@ impl Deciding<'_> {
         }
     }
 
-    /// A signal that belongs to a pattern of which `open` steps are unseen, of which it is `step`.
+    /// Counts a signal as `step` of a pattern that has `open` steps left.
     fn pattern(
         &mut self,
         transition: &Transition,
@@ -414,7 +412,8 @@ impl Deciding<'_> {
         })
     }
 
-    /// What is left of a pattern after its window: nothing; progress is dropped.
+    /// If the pattern's window has closed, returns a match that discards its progress. Returns `None` while the window is
+    /// open.
     fn out_of_window(
         &mut self,
         place: &str,
@@ -443,7 +442,7 @@ impl Deciding<'_> {
             .is_some_and(|s| s.iter().any(|s| s.step as usize == step))
     }
 
-    /// One more step seen; a list at its limit starts over.
+    /// Records a step, first clearing the pattern's progress if it is full.
     fn saw_step(&self, place: &str, step: u32) -> Match {
         let seen = EventKind::Seen {
             place: place.to_owned(),

@@ -12,7 +12,7 @@ use crate::task::{Task, cancellation};
 use crate::value::Value;
 
 impl Deciding<'_> {
-    /// A task is somebody's from now on, or nobody's.
+    /// Assigns or releases a task.
     pub(super) fn claim_task(&mut self, number: u64, to: &str, by: By) -> Result<(), Refusal> {
         let task = self.task(number)?;
         self.require(Feature::TaskClaims)?;

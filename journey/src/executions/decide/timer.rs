@@ -1,4 +1,4 @@
-//! A timer that came due. One of an old visit, one that was armed again and one that is early change nothing.
+//! Fires timers. A timer is ignored if it belongs to an earlier visit, has been re-armed or is not due yet.
 
 use super::moves::Why;
 use super::{Broken, Deciding};
@@ -16,7 +16,6 @@ use crate::wait::Wait;
 use crate::waiting::is_answered;
 
 impl Deciding<'_> {
-    /// One timer on this execution.
     pub(super) fn timer(&mut self, visit: u32, place: &str, round: u32) {
         if self.state.is_ended() {
             return;
@@ -53,7 +52,6 @@ impl Deciding<'_> {
         }
     }
 
-    /// What a due timer does.
     pub(super) fn fire(&mut self, timer: &Timer) {
         let Timer {
             visit,
@@ -95,8 +93,7 @@ impl Deciding<'_> {
         self.by_timer = false;
     }
 
-    /// A transition that opens when something stayed away, after a delay, or at a time. Where its condition does not
-    /// hold at that moment, it opens once the condition holds in this visit.
+    /// Fires a timed transition. If its condition is false, it is taken as soon as the condition becomes true in this visit.
     fn open_by_time(&mut self, timer: &Timer) {
         let Some(stage) = self.stage() else { return };
         let Some(transition) = stage.transitions.iter().find(|t| t.place == timer.place) else {
@@ -122,7 +119,7 @@ impl Deciding<'_> {
         }
     }
 
-    /// Marks a place whose time comes from what is known, so that the same past time does not fire again.
+    /// Marks a wait on a field as fired, so that the same past time does not fire again.
     fn mark_field(&mut self, place: &str, wait: &Wait, step: u32) {
         if wait.expression().is_some() {
             self.mark(place, step);
@@ -166,7 +163,7 @@ impl Deciding<'_> {
         }
     }
 
-    /// The first point of the rhythm after `from`. A repeat that missed several rounds fires once and stays in step.
+    /// The first scheduled round after `from`. A repeat that missed several rounds fires once and keeps its schedule.
     fn next_round(&mut self, repeat: &Repeat, last: Time, from: Time) -> Option<Time> {
         let every = &repeat.every;
         let begin = pins::rhythm_start(&self.state, &repeat.place);

@@ -8,7 +8,7 @@ use crate::time::Time;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-/// After how many microseconds it is shown that a move was decided later than its signal occurred: as after an import.
+/// A move's processing time is shown if it is this many microseconds after its event time, as after an import.
 const LATER: i64 = 1_000_000;
 
 pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {
@@ -56,7 +56,7 @@ pub(super) fn sentence(explanation: &Explanation, state: &Execution) -> String {
     text
 }
 
-/// Failed actions that are named in a sentence; there may be more.
+/// The maximum number of failed actions named in a sentence.
 const NAMED: usize = 5;
 
 fn say_failed(text: &mut String, failed: &[Failed]) {
@@ -85,7 +85,7 @@ fn say_failed(text: &mut String, failed: &[Failed]) {
     );
 }
 
-/// A way out in words.
+/// Describes a transition or exit rule.
 pub(super) fn words(
     lead: &str,
     waits_for: &[Waiting],
@@ -158,7 +158,7 @@ pub(super) fn words(
     text
 }
 
-/// What is missing: what has never arrived, and what came before the execution began.
+/// Describes the values that never arrived, or arrived before the execution started.
 fn absent(missing: &[String], early: &BTreeMap<String, Time>) -> String {
     let never: Vec<&str> = missing
         .iter()

@@ -13,20 +13,19 @@ use crate::split::Metric;
 use crate::wait::Wait;
 use std::fmt::Write;
 
-/// One part.
 pub(super) struct Part {
     pub(super) place: String,
-    /// What it is: `transition 2`.
+    /// A label such as `transition 2`.
     pub(super) title: String,
-    /// What it says; parts of one kind have the same fields in the same order.
+    /// Parts of one kind have the same fields in the same order.
     pub(super) fields: Vec<Field>,
 }
 
-/// One thing that a part says.
+/// One property of a part.
 pub(super) struct Field {
-    /// All of it: two are equal when this is.
+    /// The full value, for comparison.
     pub(super) value: String,
-    /// It in words; nothing where the author wrote nothing.
+    /// A readable description; empty if the author omitted the property.
     pub(super) text: String,
 }
 
@@ -45,13 +44,13 @@ impl Part {
         }
     }
 
-    /// Whether both say the same, and something, in this field.
+    /// Whether both parts have the same non-empty value in this field.
     pub(super) fn agrees(&self, other: &Part, field: usize) -> bool {
         let (one, other) = (self.fields.get(field), other.fields.get(field));
         one == other && one.is_some_and(|f| !f.value.is_empty())
     }
 
-    /// All that it says.
+    /// Describes all fields.
     pub(super) fn all(&self) -> String {
         let texts = self.fields.iter().map(|f| f.text.as_str());
         let texts: Vec<&str> = texts.filter(|t| !t.is_empty()).collect();
@@ -220,7 +219,7 @@ fn metric(place: &str, metric: &Metric) -> Part {
     Part::new(place, format!("metric `{}`", metric.title), fields)
 }
 
-/// The ways out of a stage, each with the stage that it leads to.
+/// A stage's transitions, each with its target.
 pub(super) fn ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a str, Part)> {
     let ways = stage.transitions.iter().enumerate();
     let of = |(n, way): (usize, &Transition)| {
@@ -346,7 +345,7 @@ fn variable(variable: &Variable) -> Part {
     let from = variable.from.as_ref().map(code).unwrap_or_default();
     let named = |value: String, text: String| Field { value, text };
     let fields = vec![
-        // only their name makes two variables one
+        // Variables are paired only by name.
         named(variable.name.clone(), String::new()),
         named(format!("{} {kind}", variable.name), kind),
         stated("from ", from),
@@ -372,7 +371,7 @@ pub(super) fn does(actions: &[Action]) -> Field {
     let mut value = String::new();
     let texts = actions.iter().map(|action| {
         let (to, with) = (to(action), with(action));
-        // writing to a String does not fail
+        // Writing to a String does not fail.
         let _ = writeln!(value, "{} {} {}", action.kind, to.value, with.value);
         let space = if to.text.is_empty() { "" } else { " " };
         format!("`{}`{space}{}", action.kind, to.text)
@@ -439,7 +438,7 @@ fn asks(word: &str, expression: Option<&Expression>) -> Field {
     )
 }
 
-/// Nothing where the author wrote nothing.
+/// A field that is empty if `text` is.
 fn stated(lead: &str, text: String) -> Field {
     if text.is_empty() {
         return plain(text);

@@ -366,7 +366,7 @@ impl Builder<'_> {
     }
 }
 
-/// That there is no such endpoint or template, and what to do about it; `None` also where they are not known.
+/// The message and advice for an unknown endpoint or template; `None` if it exists, or the check is offline.
 fn missing(name: &str, known: &Option<BTreeSet<String>>, what: &str) -> Option<(String, String)> {
     let known = known.as_ref().filter(|known| !known.contains(name))?;
     let help = match (nearest(name, known.iter().map(String::as_str)), what) {

@@ -65,7 +65,7 @@ impl Builder<'_> {
         })
     }
 
-    /// An execution ends where it reaches an end: nothing that needs a stay is allowed there.
+    /// Rejects keys that make no sense in an end stage, where an execution never waits.
     fn an_end_has_no_ways(&mut self, stage: &definition::Stage) {
         let present = [
             (

@@ -1,4 +1,4 @@
-//! Journeys that compile, and what is reported for those that do not: one table, one helper.
+//! Table-driven tests of valid journeys, and of the errors for invalid ones.
 
 use super::*;
 use crate::compiled::{Body, Reentry, Trigger};
@@ -140,7 +140,7 @@ stages:
         .iter()
         .map(|p| (p.line, p.column, p.path.as_str()))
         .collect();
-    // a name that cannot be read leaves no journey to check further, so the rest comes when it is right
+    // An invalid name stops compilation, so the other problems appear only once it is fixed.
     assert_eq!(
         found,
         [
@@ -176,7 +176,7 @@ stages:
     );
 }
 
-/// When a delay that is written so is over, counted from Friday 2026-11-20 at 15:00 in Amsterdam.
+/// The due time of a delay that starts on Friday 2026-11-20 at 15:00 in Amsterdam.
 fn due(wait: &str) -> String {
     let text = format!(
         "journey: j\nentry: [{{ on: a.b }}]\nstages:\n - {{ stage: x, transitions: [{{ to: y, after: {wait} }}] }}\n - {{ stage: y, end: z }}"
@@ -361,7 +361,7 @@ fn a_problem_within_an_expression_is_reported_where_it_is() {
     assert_eq!(at("vars.a == )"), (7, 25));
     assert_eq!(at("'vars.a == )'"), (7, 26));
     assert_eq!(at("|\n          vars.a == )"), (8, 21));
-    // a text of several lines is not in the document as it is, so its beginning is reported
+    // Offsets in a multi-line string do not map to the document, so its start is reported.
     assert_eq!(at("|\n          vars.a ==\n          )"), (8, 11));
 }
 

@@ -11,7 +11,7 @@ use crate::value::Value;
 use jiff::tz::TimeZone;
 use std::collections::BTreeSet;
 
-/// What the expressions of a journey come to.
+/// Totals and names collected from a journey's expressions.
 #[derive(Debug, Default)]
 pub(super) struct Texts {
     pub(super) facts: BTreeSet<FactPath>,
@@ -66,7 +66,7 @@ impl Builder<'_> {
         }
     }
 
-    /// An expression that gives a time. A time that is written out, `2026-12-24T18:00`, is that time and no arithmetic.
+    /// Compiles a time expression. A literal such as `2026-12-24T18:00` is read as a time, not as a subtraction.
     pub(super) fn time(&mut self, condition: &Condition) -> Option<Expression> {
         let text = condition.text.trim();
         if crate::reading::iso_time(text, &TimeZone::UTC).is_none() {
@@ -85,7 +85,7 @@ impl Builder<'_> {
         }
     }
 
-    /// A condition: one that is a constant must be true or false.
+    /// Compiles a condition. A constant must be a boolean.
     pub(super) fn test(&mut self, condition: Option<&Condition>) -> Option<Option<Expression>> {
         let test = self.optional(condition)?;
         if let (Some(condition), Some(test)) = (condition, &test)
@@ -111,7 +111,7 @@ impl Builder<'_> {
             self.problems.warning(&prose.place, "the text is not read as Liquid, because this file was first published without it", "any edit to the file turns Liquid on, so first put tags for the receiver in `{% raw %}`");
         }
         let is_computed = prose.text.contains("{{") || (has_tags && syntax == Syntax::Liquid);
-        // a text without expressions costs nothing to speak of
+        // Plain text is cheap, so it does not count towards the limits.
         if is_computed && !self.room(prose.text.len(), &prose.place) {
             return None;
         }
@@ -237,7 +237,7 @@ impl Builder<'_> {
         }
     }
 
-    /// Whether one more expression may be compiled; reported once when not.
+    /// Whether another expression fits the limits. Exceeding them is reported only once.
     fn room(&mut self, bytes: usize, place: &Location) -> bool {
         let had = self.texts.count <= MAX_EXPRESSIONS && self.texts.bytes <= MAX_EXPRESSION_BYTES;
         self.texts.count += 1;
@@ -255,7 +255,7 @@ impl Builder<'_> {
     fn refuse(&mut self, place: &Location, what: &str, refused: &Refused) {
         let mut place = place.clone();
         if let (Some(inner), Some((line, column))) = (place.inner, refused.place) {
-            // the text is in the document character by character, so a place within it is one of the document
+            // The string appears verbatim in the document, so positions in it map directly.
             place.column = if line == 1 {
                 inner + column - 1
             } else {

@@ -9,7 +9,7 @@ use crate::wait::{self, DateOptions, Kind, Local, Open, Wait};
 use jiff::civil;
 use std::collections::BTreeSet;
 
-/// The forms of a wait that is a map: the keys that make it, and those that go with it.
+/// The keys that select the form of a wait, for error messages.
 const FORMS: &str = "one of: days, weeks, months, years; date; field; business; weekdays";
 
 impl Builder<'_> {
@@ -53,7 +53,7 @@ impl Builder<'_> {
         }
     }
 
-    /// An exact span that is not nothing, for rhythms.
+    /// Compiles a repeat's interval, which must not be zero.
     pub(super) fn rhythm(&mut self, span: &Span) -> Option<Wait> {
         let wait = self.wait(span)?;
         let refused = match wait.kind {
@@ -162,7 +162,7 @@ impl Builder<'_> {
         ];
         let forms = forms.iter().filter(|form| **form).count();
         if forms == 0 && self.problems.reported_below(&c.place.path) {
-            // what was to make it could not be read
+            // The key that selects the form is invalid, which has been reported already.
             return None;
         }
         if forms > 1 || (forms == 0 && c.weekdays.is_none()) {
@@ -185,7 +185,7 @@ impl Builder<'_> {
         }
         if let Some(date) = &c.date {
             let is_local = local.zone.is_some() || local.weekdays.is_some();
-            // a time of the day beside the date counts, unless `at` gives another
+            // Use the date's own time of day, unless `at` overrides it.
             if at.is_none()
                 && let Ok(time) = crate::time::Time::parse(&date.text)
             {
@@ -294,7 +294,7 @@ impl Builder<'_> {
         })
     }
 
-    /// Reads a text with a reader of its own, noting what it says against it.
+    /// Parses a string with the given function, and reports any error.
     pub(super) fn read<T>(
         &mut self,
         text: Option<&Prose>,

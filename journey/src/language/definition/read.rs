@@ -3,7 +3,7 @@
 use crate::document::{Key, Kind, Node};
 use crate::problem::{Code, Problem, Severity, nearest, short};
 
-/// The most errors, and the most warnings, that are reported of one text.
+/// The maximum number of errors, and of warnings, reported for one document.
 const MOST: usize = 500;
 
 /// Where something is in the text.
@@ -13,7 +13,7 @@ pub(crate) struct Location {
     pub(crate) path: String,
     pub(crate) line: u32,
     pub(crate) column: u32,
-    /// Where the characters of a text begin, when they are in the document as they are.
+    /// The column where a string's content starts, if it appears verbatim in the document.
     pub(crate) inner: Option<u32>,
 }
 
@@ -93,7 +93,6 @@ impl Problems {
         }
     }
 
-    /// How many there are.
     pub(crate) fn count(&self) -> usize {
         self.list.len() + self.left_out
     }
@@ -117,7 +116,7 @@ impl Problems {
         self.errors > 0
     }
 
-    /// All of them in the order of the text.
+    /// Returns the problems in document order.
     pub(crate) fn finish(self) -> Vec<Problem> {
         let mut list = self.list;
         list.sort_by_key(|problem| (problem.line, problem.column));
@@ -136,12 +135,12 @@ impl Problems {
     }
 }
 
-/// What can be read from a node.
+/// A type that can be read from a document node.
 pub(crate) trait Read: Sized {
-    /// The value, or `None` after noting why there is none.
+    /// Returns the value, or reports a problem and returns `None`.
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self>;
 
-    /// The value of a key that is not there; `None` where the key is needed.
+    /// The default for a missing key; `None` if the key is required.
     fn absent() -> Option<Self> {
         None
     }
@@ -152,7 +151,7 @@ impl<T: Read> Read for Option<T> {
         if matches!(node.kind, Kind::Null) {
             return Some(None);
         }
-        // what is wrong has been noted, so the text is refused; the key is then as good as absent, and reading goes on
+        // The error has been reported, so treat the key as absent and keep looking for other problems.
         Some(T::read(node, path, problems))
     }
 

@@ -82,7 +82,7 @@ pub(crate) struct Action {
     pub(crate) place: Location,
 }
 
-/// What follows the kind of an action, as it is.
+/// The unparsed value under an action's kind.
 #[derive(Debug)]
 pub(crate) struct EndpointBody {
     pub(crate) node: Node,
@@ -305,7 +305,7 @@ impl Read for Action {
     }
 }
 
-/// Gives a type a JSON Schema that is written out where it is used.
+/// Implements an inline JSON Schema for a type.
 macro_rules! schema {
     ($name:ident, $schema:tt) => {
         impl JsonSchema for $name {

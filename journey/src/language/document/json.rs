@@ -6,8 +6,8 @@ use serde_json::{Value, to_string};
 /// The largest whole number that every reader of JSON keeps exactly (RFC 8259, section 6).
 const EXACT: u64 = (1 << 53) - 1;
 
-/// The values of a text, keys in its order. A number that JSON writes otherwise, `1.10`, or that many readers round is a text,
-/// so that nothing is lost of what the author wrote. `None`: it cannot be read.
+/// Converts a document, keeping its key order; `None` if it is invalid. Numbers that JSON would respell, such as `1.10`, or
+/// that many parsers would round become strings, so that nothing is lost.
 pub fn to_json(text: &str) -> Option<String> {
     let mut json = String::new();
     write(&read(text).ok()?, &mut json)?;

@@ -13,7 +13,6 @@ pub(super) const IDEMPOTENCY_KEY: &str = "idempotency_key";
 /// An HTTP request, relative to the endpoint's URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
-    /// The method.
     pub method: String,
     /// The percent-encoded path to append to the URL. It is empty or starts with a slash.
     pub path: String,
@@ -30,7 +29,6 @@ pub struct Request {
 pub enum Payload {
     /// No body.
     Empty,
-    /// JSON.
     Json(Vec<u8>),
     /// Form fields, not yet encoded.
     Form(Vec<(String, String)>),

@@ -33,9 +33,9 @@ pub(super) struct Eval<'a> {
     pub(super) left: u64,
     /// The first limit that was exceeded, even if an operator has absorbed its error.
     pub(super) exceeded: Option<String>,
-    /// Where times without an offset are at home.
+    /// The zone of times without an offset.
     pub(super) zone: TimeZone,
-    /// In which zone a time has its year, its day, its hour.
+    /// The default zone for extracting a time's year, day or hour.
     pub(super) home: TimeZone,
     pub(super) locals: Vec<Cow<'a, Value>>,
     pub(super) reading: Reading,
@@ -90,7 +90,7 @@ impl<'a> Eval<'a> {
         lookup::below(value, &path.fields).map(Cow::Borrowed)
     }
 
-    /// Takes from the budget.
+    /// Deducts `cost` from the budget.
     pub(super) fn charge(&mut self, cost: usize) -> Result<(), Miss> {
         match self.left.checked_sub(cost as u64) {
             Some(left) => {
@@ -108,7 +108,7 @@ impl<'a> Eval<'a> {
         Miss::Error(why.to_owned())
     }
 
-    /// Takes from the budget for a text or bytes that were read or made.
+    /// Charges for bytes that were read or produced.
     pub(super) fn charge_bytes(&mut self, bytes: usize) -> Result<(), Miss> {
         self.charge(1 + bytes / 64)
     }
@@ -190,7 +190,7 @@ impl<'a> Eval<'a> {
                 None => Err(Miss::Unknown(vec![path.text.clone()])),
             },
             Node::Local => {
-                // lowering makes `Local` only inside a macro, which puts a value here first
+                // Lowering makes `Local` only inside a macro, which puts a value here first.
                 let value = self
                     .locals
                     .last()
@@ -268,7 +268,7 @@ impl<'a> Eval<'a> {
         }
     }
 
-    /// A value that must be a truth value.
+    /// Evaluates an operand that must be a boolean.
     pub(super) fn condition(&mut self, node: &'a Node, by: &str) -> Result<bool, Miss> {
         let value = self.filled(node)?;
         if let (Value::String(text), true) = (value.as_ref(), self.is_lenient)
@@ -420,7 +420,7 @@ impl<'a> Eval<'a> {
     }
 }
 
-/// Puts the name of what was looked for where `select` and `index_into` found nothing.
+/// Adds the missing path to a miss from `select` or `index_into`.
 fn named(miss: Miss, node: &Node) -> Miss {
     match miss {
         Miss::Unknown(paths) if paths.is_empty() => Miss::Unknown(vec![node.written()]),
@@ -432,7 +432,7 @@ pub(super) fn truth<'a>(value: bool) -> Cow<'a, Value> {
     Cow::Owned(Value::Bool(value))
 }
 
-/// One miss of two: unknown wins, and names the paths of both.
+/// Combines two misses. Unknown takes precedence over an error, and lists the paths of both.
 pub(super) fn worse(first: Option<Miss>, second: Miss) -> Miss {
     match (first, second) {
         (Some(Miss::Unknown(mut a)), Miss::Unknown(b)) => {
@@ -458,7 +458,7 @@ fn both(a: Out<'_>, b: Out<'_>) -> Miss {
     }
 }
 
-/// How much a value weighs in the budget.
+/// A value's size for budgeting.
 pub(super) fn size(value: &Value) -> usize {
     match value {
         Value::String(s) => 1 + s.len() / 64,

@@ -8,7 +8,6 @@ use crate::value::Value;
 use crate::wait;
 use std::borrow::Cow;
 
-/// A function that exists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Function {
     Size,
@@ -35,7 +34,7 @@ pub(super) enum Function {
     Decode(&'static Decoder),
 }
 
-/// What can be asked of a time.
+/// A component of a timestamp or duration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum TimePart {
     Year,
@@ -50,7 +49,7 @@ pub(super) enum TimePart {
     Milliseconds,
 }
 
-/// Name, function, least and most arguments; the value before the dot is the first argument.
+/// Each function's name, variant, and minimum and maximum number of arguments. A method's receiver is its first argument.
 const FUNCTIONS: &[(&str, Function, usize, usize)] = &[
     ("size", Function::Size, 1, 1),
     ("contains", Function::Contains, 2, 2),
@@ -239,7 +238,7 @@ fn decode(eval: &mut Eval<'_>, decoder: &Decoder, value: &Value) -> Result<Value
 }
 
 fn whole(n: usize) -> Value {
-    // a length in memory is far below 2^63
+    // A length in memory is far below 2^63.
     Value::Int(i64::try_from(n).unwrap_or(i64::MAX))
 }
 
@@ -286,7 +285,7 @@ fn to_double(value: &Value) -> Option<Value> {
 }
 
 fn replace(eval: &mut Eval<'_>, text: &str, from: &str, to: &str) -> Result<Value, Miss> {
-    // an empty `from` matches before, between and after all characters
+    // An empty `from` matches before, between and after all characters.
     let times = if from.is_empty() {
         text.chars().count() + 1
     } else {

@@ -63,7 +63,7 @@ pub(super) fn path<'a>(
         Root::Now => fields
             .is_empty()
             .then_some(Cow::Owned(Value::Timestamp(scope.now))),
-        // the status of an awaited action is a fact under its whole path, and so is what came of it, in which more may lie
+        // An awaited action's status and result are each stored as one fact. The result may have nested fields.
         Root::Action if fields.get(1).is_some_and(|field| field == "result") => {
             let facts = &scope.execution?.facts;
             let given = facts.get(&format!("action.{}.result", fields.first()?))?;
@@ -92,7 +92,7 @@ pub(super) fn signal_attribute<'a>(scope: &Scope<'a>, path: &Path) -> Option<Cow
     below(&all, fields).cloned().map(Cow::Owned)
 }
 
-/// The value below a value; nothing lies below a null.
+/// Follows `fields` into a value. Null has no fields.
 pub(super) fn below<'v>(value: &'v Value, fields: &[String]) -> Option<&'v Value> {
     fields.iter().try_fold(value, |value, field| match value {
         Value::Map(map) => map.get(field),

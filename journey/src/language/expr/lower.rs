@@ -19,7 +19,7 @@ pub const MAX_NODES: usize = 500;
 /// How deep an expression may nest.
 pub const MAX_DEPTH: usize = 64;
 
-/// What lowering found beside the tree.
+/// The names and features that an expression uses, collected during lowering.
 #[derive(Debug, Default)]
 pub(super) struct Found {
     pub(super) facts: BTreeSet<FactPath>,
@@ -114,7 +114,7 @@ impl Lowering {
                 "`{}{{…}}` would create a message; only maps {{\"key\": value}} are supported",
                 made.type_name
             )),
-            // our parser has no macros of its own, so it makes no comprehension; `Unspecified` is where it failed
+            // Macros are disabled in the parser, so it produces no comprehensions. `Unspecified` marks a parse error.
             Expr::Comprehension(_) | Expr::Unspecified => Err("is incomplete".to_owned()),
         }
     }
@@ -127,7 +127,7 @@ impl Lowering {
         self.lower(expr, depth + 1).map(Box::new)
     }
 
-    /// The name with constant fields that `expr` spells, unless it begins with the variable of a macro.
+    /// Lowers `expr` as a path of constant fields, unless it starts with a macro's variable.
     fn path(&mut self, expr: &IdedExpr) -> Result<Option<Node>, String> {
         let mut segments = Vec::new();
         let mut at = expr;

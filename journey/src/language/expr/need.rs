@@ -2,7 +2,7 @@
 
 use super::tree::{Node, Root};
 
-/// Whether the value is unknown whatever else is known, when nothing under `root` ever is.
+/// Whether the result is always unknown if `root` is unavailable.
 pub(super) fn never_known(node: &Node, root: Root) -> bool {
     let unknown = |node: &Node| never_known(node, root);
     match node {
@@ -14,7 +14,7 @@ pub(super) fn never_known(node: &Node, root: Root) -> bool {
         | Node::Negate(operand)
         | Node::Matches(operand, _) => unknown(operand),
         Node::Index(operand, index) => unknown(operand) || unknown(index),
-        // one that is known may decide
+        // A single known operand may decide the result.
         Node::And(operands) | Node::Or(operands) => operands.iter().all(unknown),
         Node::If(parts) => {
             let [condition, then, otherwise] = parts.as_ref();
@@ -27,7 +27,7 @@ pub(super) fn never_known(node: &Node, root: Root) -> bool {
     }
 }
 
-/// Whether the condition can never hold when nothing under `root` is ever known.
+/// Whether the condition can never be true if `root` is unavailable.
 pub(super) fn never_holds(node: &Node, root: Root) -> bool {
     match node {
         Node::And(operands) => operands.iter().any(|o| never_holds(o, root)),

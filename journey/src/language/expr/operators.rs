@@ -10,11 +10,11 @@ fn error(text: impl Into<String>) -> Miss {
     Miss::Error(text.into())
 }
 
-/// The order of two values of one kind; whole and other numbers are compared exactly.
+/// Compares two values of the same type. Integers and doubles are compared exactly.
 pub(super) fn order(left: &Value, right: &Value) -> Result<Ordering, Miss> {
     Ok(match (left, right) {
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
-        // values are finite, so there is an order
+        // Values are finite, so there is an order.
         (Value::Double(a), Value::Double(b)) => a.partial_cmp(b).unwrap_or(Ordering::Equal),
         (Value::Int(a), Value::Double(b)) => whole_and_other(*a, *b),
         (Value::Double(a), Value::Int(b)) => whole_and_other(*b, *a).reverse(),
@@ -42,7 +42,7 @@ fn whole_and_other(a: i64, b: f64) -> Ordering {
     } else if b < -BEYOND {
         Ordering::Greater
     } else {
-        // the whole part of `b` fits: it lies between -2^63 and 2^63
+        // The whole part of `b` fits: it lies between -2^63 and 2^63.
         a.cmp(&(b.trunc() as i64))
             .then_with(|| 0.0f64.partial_cmp(&b.fract()).unwrap_or(Ordering::Equal))
     }
@@ -71,7 +71,7 @@ pub(super) fn arithmetic(op: Op, left: &Value, right: &Value) -> Result<Value, M
     match (left, right) {
         (Value::Int(a), Value::Int(b)) => whole(op, *a, *b),
         (Value::Double(a), Value::Double(b)) => double(op, *a, *b),
-        // data says 100 or 100.5 as it comes: a whole number beside another is taken as a number
+        // Senders mix 100 and 100.5 freely, so an integer is promoted to a double.
         (Value::Int(a), Value::Double(b)) => double(op, *a as f64, *b),
         (Value::Double(a), Value::Int(b)) => double(op, *a, *b as f64),
         (Value::String(a), Value::String(b)) if op == Op::Add => {

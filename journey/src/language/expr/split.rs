@@ -1,14 +1,13 @@
 //! Splits a condition's source text at top-level `&&` or `||` operators, outside brackets and strings.
 
-/// How the parts belong together.
+/// The operator that joins the parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Joined {
     All,
     Any,
 }
 
-/// The parts of `source`; one part, the whole, where it cannot be split. Brackets that only group parts joined alike
-/// are opened: `a && (b && c)` has three parts.
+/// Splits `source`, or returns it as a single part. Redundant parentheses are ignored, so `a && (b && c)` has three parts.
 pub(super) fn parts(source: &str) -> (Joined, Vec<&str>) {
     let (joined, parts) = once(source);
     if parts.len() < 2 {
@@ -107,7 +106,7 @@ fn marks(source: &str) -> Vec<Mark> {
     marks
 }
 
-/// The position after the text that begins at `start`: short or triple quotes, raw after an `r`.
+/// The offset after the string literal at `start`, which may be triple-quoted or raw.
 pub(super) fn after_text(bytes: &[u8], start: usize) -> usize {
     let quote = bytes[start];
     let raw = bytes[..start]
@@ -132,7 +131,7 @@ pub(super) fn after_text(bytes: &[u8], start: usize) -> usize {
     bytes.len()
 }
 
-/// Without the brackets that surround all of it.
+/// Strips parentheses that enclose the whole source.
 fn unwrapped(source: &str) -> &str {
     let mut source = source;
     while source.starts_with('(') {

@@ -1,4 +1,4 @@
-//! Given a scope, when an expression is evaluated, then this is its answer: one table, one helper.
+//! Table-driven tests of expression evaluation.
 
 use super::*;
 use crate::customer::Attribute;
@@ -127,7 +127,7 @@ fn execution() -> Execution {
     }
 }
 
-/// The answer as a text: JSON, `unknown: paths`, or `error: text`.
+/// Formats the result as JSON, `unknown: paths` or `error: text`.
 fn answer(source: &str) -> String {
     let (customer, signal, execution) = (customer(), signal(), execution());
     let scope = Scope {
@@ -470,7 +470,7 @@ fn a_condition_is_shown_in_its_parts() {
             .unwrap()
             .any_part_is_enough()
     );
-    // as many parts as operands, however they are grouped
+    // As many parts as operands, however they are grouped.
     for source in [
         "a && b && c && d && e",
         "(a && b) && (c && (d && e))",

@@ -7,7 +7,6 @@ use crate::audience::{Key, Measure};
 use crate::value::Value;
 use std::sync::Arc;
 
-/// One node of an expression.
 #[derive(Debug)]
 pub(super) enum Node {
     Literal(Value),
@@ -77,7 +76,7 @@ impl Node {
         }
     }
 
-    /// What the author wrote for a value that was looked for, as far as it is a name.
+    /// The source name of a value, for reporting it as missing.
     pub(super) fn written(&self) -> String {
         match self {
             Node::Path(path) => path.text.clone(),
@@ -93,7 +92,7 @@ impl Node {
     }
 }
 
-/// What begins a path.
+/// The first segment of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Root {
     Signal,
@@ -102,7 +101,7 @@ pub(super) enum Root {
     Execution,
     Now,
     Action,
-    /// A fact, by its application.
+    /// A fact, whose path starts with an application's name.
     Fact,
 }
 
@@ -127,11 +126,11 @@ pub(super) struct Path {
     pub(super) name: String,
     /// The segments after the root.
     pub(super) fields: Vec<String>,
-    /// The whole path as a fact path writes it: the key of a fact, and what `why` says is missing.
+    /// The formatted path, which is the key of a fact and the name that `why` reports as missing.
     pub(super) text: String,
 }
 
-/// Operators of two values that need both.
+/// Binary operators that do not short-circuit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Op {
     Equal,

@@ -41,7 +41,7 @@ impl<'a> Eval<'a> {
         result.finish(call.kind)
     }
 
-    /// One element; `true` when the result is decided.
+    /// Evaluates one element. Returns `true` if that decides the result.
     fn step(&mut self, call: &'a Macro, result: &mut Collected) -> Result<bool, Miss> {
         let wanted = match &call.filter {
             Some(filter) => self.condition(filter, "map"),
@@ -93,7 +93,7 @@ impl<'a> Eval<'a> {
     }
 }
 
-/// What a macro has gathered.
+/// A macro's partial result.
 #[derive(Default)]
 struct Collected {
     list: Vec<Value>,
@@ -105,11 +105,11 @@ struct Collected {
 }
 
 impl Collected {
-    /// Notes a miss and goes on: a later element may decide. Running out of budget ends the walk at once.
+    /// Records a miss and continues, because a later element may decide the result. Fails at once if the budget has run out.
     fn miss(&mut self, miss: Miss) -> Result<(), Miss> {
         match miss {
             Miss::Unknown(paths) => self.named.extend(paths),
-            // a spent budget fails again at the very next node, so going on costs no more than the list is long
+            // An exhausted budget fails again at the next node, so continuing costs at most one step per element.
             error => self.miss = Some(worse(self.miss.take(), error)),
         }
         Ok(())
@@ -133,7 +133,7 @@ impl Collected {
     }
 }
 
-/// What a macro walks: the elements of a list, the keys of a map in their order.
+/// The elements of a list, or the sorted keys of a map.
 fn elements(range: Cow<'_, Value>) -> Result<Vec<Cow<'_, Value>>, Miss> {
     Ok(match range {
         Cow::Borrowed(Value::List(list)) => list.iter().map(Cow::Borrowed).collect(),

@@ -9,7 +9,7 @@ use crate::value::Value;
 type Wanted = Vec<(FactPath, Value)>;
 
 impl Expression {
-    /// Values with which the condition holds, as far as it compares paths with constants.
+    /// Values that satisfy the condition's comparisons between paths and constants.
     pub(crate) fn wanted(&self) -> Wanted {
         let mut wanted = Wanted::new();
         want(&self.node, &mut wanted);

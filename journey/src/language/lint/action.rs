@@ -19,7 +19,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
         let (Some(keys), Body::Map(given)) = (kind.keys(), &action.body) else {
             continue;
         };
-        // those of webhooks are errors already, and their map is their body
+        // The compiler already rejects a webhook's unknown keys, and the map here is its body.
         let unknown = given.keys().filter(|key| !keys.contains(&key.as_str()));
         for key in unknown.filter(|_| !kind.has_body_key()) {
             let help = match nearest(key, keys.iter().copied()) {

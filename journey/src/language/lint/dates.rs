@@ -14,7 +14,7 @@ pub(crate) fn lint(
     now: Time,
     problems: &mut Problems,
 ) {
-    // Only a date that depends on no data can be computed for a customer of whom nothing is known.
+    // With an empty customer record, only dates that depend on no data can be computed.
     let stranger = Customer::new(Identifier {
         name: "key".to_owned(),
         value: String::new(),

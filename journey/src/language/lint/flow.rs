@@ -69,7 +69,7 @@ fn unreachable(definition: &definition::Journey, compiled: &Compiled, problems: 
 
 fn dead_ends(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     for (number, (written, stage)) in definition.stages.iter().zip(&compiled.stages).enumerate() {
-        // a deadline of the journey ends a stay for certain, unless it is the one that led here
+        // A journey deadline always ends the visit, unless it is the one that led to this stage.
         let timed = compiled.deadlines.iter().any(|d| d.to != Some(number));
         if stage.end.is_some() || timed || next(stage).next().is_some() {
             continue;
@@ -117,12 +117,12 @@ fn deadlines_into_themselves(
     }
 }
 
-/// A way that opens without waiting.
+/// A move that can happen without waiting.
 struct Quick {
     /// `None` for a group of a split.
     transition: Option<usize>,
     to: usize,
-    /// It opens whenever its stage is entered.
+    /// Whether it happens every time its stage is entered.
     certain: bool,
 }
 
@@ -181,7 +181,7 @@ fn loops(definition: &definition::Journey, compiled: &Compiled, problems: &mut P
     }
 }
 
-/// Whether quick ways lead from a stage to another (or only certain ones).
+/// Whether `to` can be reached from `from` without waiting, optionally using only `certain` moves.
 fn leads_to(ways: &[Vec<Quick>], from: usize, to: usize, certain: bool) -> bool {
     let mut seen = vec![false; ways.len()];
     let mut open = vec![from];

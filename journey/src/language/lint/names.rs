@@ -57,7 +57,7 @@ struct Names<'a> {
     /// Variables that never hold a whole number.
     fractional: BTreeSet<&'a str>,
     awaited: BTreeSet<&'a str>,
-    /// What signal types say of applications and objects, by their lower-case form.
+    /// The applications and objects named in signal types, keyed by their lowercase form.
     objects: BTreeMap<String, String>,
     /// Whether the expression being checked can read `round`.
     in_round: bool,
@@ -346,7 +346,7 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// `action.failed` comes from actions, so there must be one.
+    /// Reports a journey that listens for `action.failed` but has no actions.
     fn signals(&mut self, definition: &definition::Journey, compiled: &Compiled) {
         if compiled.listens.contains("action.failed")
             && actions(definition, compiled).next().is_none()

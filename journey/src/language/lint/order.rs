@@ -28,12 +28,12 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     }
 }
 
-/// What a rule asks of a signal.
+/// A rule's `where` and `when`.
 #[derive(Clone, Copy)]
 struct Tests<'a>(Option<&'a Expression>, Option<&'a Expression>);
 
 impl Tests<'_> {
-    /// Whether whatever passes `later` passes these too.
+    /// Whether every signal that passes `later` also passes these tests.
     fn cover(self, later: Tests<'_>) -> bool {
         let one = |mine: Option<&Expression>, other: Option<&Expression>| match mine {
             None => true,

@@ -122,8 +122,8 @@ impl Signals<'_> {
         self.actions(actions, &way.actions, why);
     }
 
-    /// Beside `on` a condition is tested when the signal arrives. Facts and results of actions come from elsewhere, so they
-    /// may come later; then the signal is lost, unless another transition takes it.
+    /// With `on`, the condition is tested only when the signal arrives. If it reads a fact or result that arrives later, the
+    /// signal is lost unless another transition takes it.
     fn moment(&mut self, written: &definition::Transition, way: &Transition, stage: &Stage) {
         let (Trigger::Any(kinds), Some(when), Some(_)) = (&way.trigger, &way.when, way.to) else {
             return;
@@ -132,7 +132,7 @@ impl Signals<'_> {
             let free = other.when.is_none() && other.where_.is_none();
             free && matches!(&other.trigger, Trigger::Any(all) if kinds.iter().all(|k| all.contains(k)))
         };
-        // the signal itself may bring the fact
+        // The signal itself may bring the fact.
         let brings = |kind: &String, path: &FactPath| {
             let mut object: Vec<&str> = kind.split('.').collect();
             object.pop();
@@ -152,7 +152,7 @@ impl Signals<'_> {
         );
     }
 
-    /// The condition of a pattern may come to hold after its last signal.
+    /// A pattern's condition may become true after its last signal.
     fn pattern(&mut self, written: &definition::Transition, way: &Transition) {
         let Some(when) = &way.when else { return };
         let place = written.when.as_ref().map_or(&written.place, |w| &w.place);
@@ -199,7 +199,7 @@ impl Signals<'_> {
         }
     }
 
-    /// Says what is wrong where the expression asks for a signal: surely so, or perhaps.
+    /// Reports an expression that always or sometimes needs a signal.
     fn asks(
         &mut self,
         expression: &Expression,

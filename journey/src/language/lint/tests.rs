@@ -1,4 +1,4 @@
-//! Given a journey, lint tells this: one table, one helper.
+//! Table-driven tests of lint findings.
 
 use crate::compile::{Journey, Known};
 use crate::problem::Severity;
@@ -304,7 +304,7 @@ fn a_signal_is_asked_for_where_there_is_none() {
             way("when: A.B.c == 1 && !(signal.data.x > 2)"),
             &["error 6:stages[0].transitions[0].when no signal triggers"],
         ),
-        // It may hold all the same.
+        // The condition can still be true.
         (
             way("when: A.B.c == 1 || signal.data.x == 1"),
             &[
@@ -319,12 +319,12 @@ fn a_signal_is_asked_for_where_there_is_none() {
             way("absent: c.d, within: 1d, when: 'signal.data.x in [1, 2]' }, { to: y, on: c.d"),
             &["error 6:stages[0].transitions[0].when this transition is triggered by time"],
         ),
-        // Where a signal opens it there is one.
+        // A transition that a signal triggers can read that signal.
         (
             way("all: [c.d, e.f], do: [{ log: \"{{ signal.id }}\" }]"),
             &[],
         ),
-        // The condition of a pattern may hold later than its last signal arrives.
+        // A pattern's condition may become true after its last signal.
         (
             way("all: [c.d, e.f], when: signal.data.x == 1, do: [{ log: \"{{ signal.id }}\" }]"),
             &[
@@ -398,7 +398,7 @@ fn a_condition_beside_on_is_of_the_moment() {
             &[LOST],
         ),
         ("{ to: y, on: [c.d, A.B.e], when: A.B.c == 1 }", &[LOST]),
-        // the signal brings the fact, or another transition takes it
+        // The signal brings the fact, or another transition takes it.
         ("{ to: y, on: A.B.e, when: A.B.c == 1 }", &[]),
         (
             "{ to: y, on: c.d, when: A.B.c == 1 }, { to: x, on: c.d }",

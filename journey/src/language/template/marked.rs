@@ -40,7 +40,6 @@ pub struct Marked {
 /// HTML with its values filled in.
 #[derive(Clone, Debug, Default)]
 pub struct Filled {
-    /// The HTML.
     pub html: String,
     /// What had to be left out, and why.
     pub warnings: Vec<String>,

@@ -90,7 +90,7 @@ fn calendar_spans_follow_the_zone() {
         at: at.map(|(h, m)| civil::time(h, m, 0, 0)),
         zone: amsterdam(),
     };
-    // clocks go from 02:00 to 03:00 on 2026-03-29, and back from 03:00 to 02:00 on 2026-10-25
+    // Clocks go from 02:00 to 03:00 on 2026-03-29, and back from 03:00 to 02:00 on 2026-10-25.
     let cases = [
         (
             days(1, None),
@@ -160,7 +160,7 @@ fn fields_dates_and_business_hours() {
             "2026-01-01T00:00:00Z",
             "2026-04-28T07:00:00Z",
         ),
-        // no offset: a local time of the zone, never midnight
+        // No offset: a local time of the zone, never midnight.
         (
             field("'2026-01-07T18:30'", "-1h", None),
             "2026-01-01T00:00:00Z",
@@ -207,7 +207,7 @@ fn fields_dates_and_business_hours() {
             "2026-01-01T00:00:00Z",
             "2026-06-01T11:00:00Z",
         ),
-        // a Friday at 16:00 local, two hours: Monday at 10:00
+        // A Friday at 16:00 local, two hours: Monday at 10:00.
         (
             hours(2, &[]),
             "2026-11-20T15:00:00Z",

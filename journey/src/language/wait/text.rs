@@ -6,7 +6,7 @@ use crate::time::Span;
 /// Reads an exact span: whole numbers with `s`, `m`, `h`, `d`, `w`, from large to small: `90s`, `1d12h`.
 ///
 /// # Errors
-/// When the text is no such span, or longer than [`LONGEST`].
+/// The duration is invalid, or longer than [`LONGEST`].
 pub fn exact(text: &str) -> Result<Span, String> {
     let refuse = |why: &str| {
         format!(
@@ -52,11 +52,10 @@ pub fn exact(text: &str) -> Result<Span, String> {
     Ok(Span::from_seconds(sign * total))
 }
 
-/// Reads a length of time as expressions write it: an exact span, or as CEL has it, numbers with or without decimals,
-/// each with a unit: `1.5s`, `100ms`, `1h30m`.
+/// Parses a duration in an expression. Accepts journey syntax as well as CEL's, such as `1.5s`, `100ms` or `1h30m`.
 ///
 /// # Errors
-/// When the text is no such length, finer than a microsecond, or longer than [`LONGEST`].
+/// The duration is invalid, more precise than a microsecond, or longer than [`LONGEST`].
 pub fn length(text: &str) -> Result<Span, String> {
     if let Ok(span) = exact(text) {
         return Ok(span);
@@ -114,7 +113,7 @@ pub fn length(text: &str) -> Result<Span, String> {
         let whole = read(whole)
             .and_then(|n| n.checked_mul(each))
             .ok_or_else(too_long)?;
-        // more decimals than these are finer than a microsecond in every unit
+        // More decimals than these are finer than a microsecond in every unit.
         let scale = u32::try_from(decimals.len())
             .ok()
             .filter(|n| *n <= 18)

@@ -3,19 +3,16 @@
 use super::Distribution;
 use crate::time::Span;
 
-/// Lengths of time.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Durations {
     all: Vec<Span>,
 }
 
 impl Durations {
-    /// Adds one.
     pub fn push(&mut self, span: Span) {
         self.all.push(span);
     }
 
-    /// How many.
     pub fn count(&self) -> usize {
         self.all.len()
     }
@@ -37,7 +34,7 @@ impl Durations {
         }
     }
 
-    /// The one in the middle in seconds, or the mean of the two; `None` when there are none.
+    /// The median in seconds, or `None` if empty.
     pub fn median(&self) -> Option<f64> {
         let mut sorted = self.all.clone();
         sorted.sort_unstable();
@@ -50,7 +47,7 @@ impl Durations {
         Some((lower.seconds() + upper.seconds()) / 2.0)
     }
 
-    /// The one in seconds below or at which this share of all (0 to 1) lies; `None` when there are none.
+    /// The quantile for `share` (0 to 1) in seconds, or `None` if empty.
     pub fn quantile(&self, share: f64) -> Option<f64> {
         let mut sorted = self.all.clone();
         sorted.sort_unstable();

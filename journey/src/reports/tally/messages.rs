@@ -85,7 +85,6 @@ pub const FROM_CLICK: &str = "from_click";
 pub struct Engagement {
     /// The journey that sent the email.
     pub journey: String,
-    /// Its version.
     pub version: u32,
     /// The place of the action.
     pub place: String,

@@ -58,18 +58,17 @@ impl Sketch {
         bucket(micros.max(0).unsigned_abs())
     }
 
-    /// How many durations.
     pub fn count(&self) -> u64 {
         self.zero + self.buckets.values().sum::<u64>()
     }
 
-    /// The duration in seconds below or at which this share of all (0 to 1) lies; 0 when there is nothing.
+    /// The quantile for `share` (0 to 1) in seconds, or 0 if empty.
     pub fn quantile(&self, share: f64) -> f64 {
         let rank = (share.clamp(0.0, 1.0) * self.count() as f64).ceil() as u64;
         self.nth(rank.saturating_sub(1))
     }
 
-    /// The middle duration, in seconds: of an even number, the mean of the two in the middle; 0 when there is nothing.
+    /// The median in seconds, or 0 if empty. For an even count, it is the mean of the middle two.
     pub fn median(&self) -> f64 {
         let count = self.count();
         (self.nth(count.saturating_sub(1) / 2) + self.nth(count / 2)) / 2.0
@@ -116,12 +115,12 @@ mod tests {
         }
     }
 
-    /// `simulate` and `journey test` report from a file what this reports from a server.
+    /// Offline reports must agree with the server's.
     #[test]
     fn it_ranks_as_the_report_of_a_simulation_does() {
         for count in [0, 1, 2, 3, 10, 11] {
             let (mut sketch, mut exact) = (Sketch::default(), Durations::default());
-            // below 512 µs each has a bucket of its own: no error of the sketch
+            // The sketch is exact below 512 µs, where each value has its own bucket.
             for micros in 1..=count {
                 sketch.add(micros * 40);
                 exact.push(Span(micros * 40));

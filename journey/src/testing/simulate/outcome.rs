@@ -8,16 +8,13 @@ use crate::signal::{Identifier, Signal};
 use crate::time::Time;
 use crate::turn::{DecisionPart, ExecutionKey};
 
-/// The key of an execution. Its order is that in which executions with timers due at one time go.
+/// Identifies an execution. Timers that are due at the same time fire in key order.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Key {
     /// The customer key.
     pub customer: Identifier,
-    /// The journey.
     pub journey: String,
-    /// The instance key.
     pub instance: Option<String>,
-    /// The run.
     pub run: u32,
 }
 
@@ -60,24 +57,21 @@ impl Key {
 /// The fate of a signal.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SignalOutcome {
-    /// The same source and id came before: nothing happened, and the parts are the first answer.
+    /// Whether the source and ID were seen before. If so, nothing happened, and `parts` is the original result.
     pub duplicate: bool,
-    /// One for every execution that it concerned. None: `no_match`.
+    /// One part for each execution concerned. Empty means `no_match`.
     pub parts: Vec<PartOutcome>,
 }
 
 /// The fate of a signal in one execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartOutcome {
-    /// The journey.
     pub journey: String,
-    /// The instance key.
     pub instance: Option<String>,
     /// The run; 0 where none started.
     pub run: u32,
-    /// The fate.
     pub fate: Fate,
-    /// The signal was not for it: it only learnt of a change of its customer.
+    /// Whether the execution only reacted to a change in its customer, without receiving the signal.
     pub woken: bool,
 }
 
@@ -101,21 +95,17 @@ pub struct Notice {
     pub customer: Identifier,
     /// When it was processed.
     pub at: Time,
-    /// The signal.
     pub signal: Signal,
     /// Its fate in each execution that it concerned.
     pub parts: Vec<PartOutcome>,
 }
 
-/// An action as it would have been done.
+/// An action that a server would have performed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Recorded {
-    /// The execution that owed it.
     pub execution: Key,
-    /// The number of the event that made it.
+    /// The number of the event that created the action.
     pub number: u64,
-    /// When.
     pub at: Time,
-    /// The action.
     pub action: Action,
 }

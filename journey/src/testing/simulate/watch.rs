@@ -14,16 +14,15 @@ pub struct Happened<'a> {
     pub key: &'a Key,
     /// The execution before the event; `None` before a start.
     pub before: Option<&'a Execution>,
-    /// The event.
     pub event: &'a Event,
-    /// What made it. For an execution that only learns of a change of the customer: the signal that brought that.
+    /// The input that caused the event. For a change to the customer, this is the signal that made the change.
     pub input: &'a Input<'a>,
 }
 
 /// Called with every event.
 pub type Watcher<'w> = Box<dyn FnMut(Happened<'_>) + 'w>;
 
-/// Why the run must not go on, if so.
+/// Returns a reason if the simulation must stop.
 pub type Stop<'w> = Box<dyn Fn() -> Option<String> + 'w>;
 
 /// Says whether an action would fail, given its customer and execution after the decision that created it.

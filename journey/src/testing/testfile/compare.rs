@@ -18,7 +18,7 @@ impl TestRun<'_> {
         from: usize,
     ) -> Result<Vec<String>, String> {
         let Some(expect) = &step.expect else {
-            // What was not announced is no part of a test that passes.
+            // A refusal fails the test unless the step expects it.
             let refused = did.refused.iter().map(|text| format!("refused: {text}"));
             let incidents = did.incidents.iter().map(|text| unexpected(text));
             return Ok(refused.chain(incidents).collect());
@@ -122,7 +122,7 @@ impl TestRun<'_> {
         })
     }
 
-    /// Types of signals that a way out waits for.
+    /// The signal types that the execution's transitions are waiting for.
     pub(super) fn waited(&self, state: Option<&Execution>) -> Vec<String> {
         let now = self.simulation.clock().unwrap_or(self.start);
         let mut kinds: Vec<String> = Vec::new();
@@ -208,8 +208,8 @@ impl TestRun<'_> {
     }
 }
 
-/// Incidents that were expected and are not there, and those that were not. One that was there since an earlier step is
-/// there, and is reported once.
+/// Reports missing and unexpected incidents. An incident from an earlier step satisfies an expectation, but is reported as
+/// unexpected only once.
 fn incidents(expect: &Expect, did: &Did, state: Option<&Execution>) -> Vec<String> {
     let Some(part) = &expect.incident else {
         return did.incidents.iter().map(|text| unexpected(text)).collect();

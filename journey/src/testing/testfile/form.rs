@@ -204,7 +204,7 @@ pub(super) fn read(text: &str) -> Result<File, Problem> {
         let place = error.location();
         let line = place.map_or(1, |l| l.line());
         let column = place.map_or(1, |l| l.column());
-        // The reader adds a picture of the text; our problem carries the place itself.
+        // Omit the parser's source snippet, because `Problem` has its own location.
         let message = document::with_advice(error.without_snippet().to_string());
         problem(line, column, message)
     })

@@ -97,7 +97,7 @@ impl TestRun<'_> {
         Ok(found)
     }
 
-    /// As a span from the start of the test, where it is one of whole seconds.
+    /// Formats a due time relative to the start of the test, if that is a whole number of seconds.
     fn due(&self, due: Time) -> String {
         let span = due.since(self.start);
         if span.0 >= 0 && span.0 % 1_000_000 == 0 {
@@ -109,7 +109,7 @@ impl TestRun<'_> {
 
 type Named<'a, V> = std::vec::IntoIter<(&'a String, &'a V)>;
 
-/// The variables that the step changed, and all values that it expected something of.
+/// The variables that the step changed, and the values that its expectations name.
 fn named<'a>(
     state: &'a Execution,
     entries: &'a [TrialDecision],
@@ -156,7 +156,7 @@ fn of<'a, V>(
     known.into_iter()
 }
 
-/// Those that a test file can say: a time would be read as a text.
+/// Keeps only the values that a test file can express. A timestamp would be read back as a string.
 fn object<'a>(values: impl Iterator<Item = (&'a String, &'a Value)>) -> Map<String, Json> {
     values
         .filter_map(|(name, value)| {

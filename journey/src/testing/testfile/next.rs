@@ -17,29 +17,28 @@ use std::collections::BTreeMap;
 /// The type that is suggested for a signal that only sets attributes.
 const PROFILE_UPDATE: &str = "crm.contact.updated";
 
-/// What can come next.
+/// The possible next steps.
 #[derive(Clone, Debug, Default)]
 pub struct Next {
     /// Signals that something waits for.
     pub signals: Vec<NextSignal>,
     /// Actions whose result is awaited.
     pub results: Vec<Recorded>,
-    /// Stages to which a way leads that is taken by hand only.
+    /// The targets of manual-only transitions.
     pub by_hand: Vec<String>,
-    /// When time alone does something.
+    /// When the passing of time next has an effect.
     pub due: Option<Time>,
 }
 
 /// A signal that something waits for.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NextSignal {
-    /// Its type.
     pub kind: String,
-    /// The stages that it may lead to, in the order in which the ways are tried.
+    /// The stages that it may lead to, in order of precedence.
     pub to: Vec<String>,
-    /// Data that the conditions on it let through, as far as they say so.
+    /// Example data that satisfies its conditions, as far as that can be inferred.
     pub data: BTreeMap<String, Value>,
-    /// The same of the customer's attributes.
+    /// Example attributes, inferred in the same way.
     pub attributes: BTreeMap<String, Value>,
     /// An entry rule takes it.
     pub starts: bool,
@@ -65,7 +64,7 @@ impl Signals {
         (&mut self.0[at], known.is_none())
     }
 
-    /// The signal of this type. What it carries is what the first conditions on it want.
+    /// The suggested signal of this type. Its example values come from the first conditions given for it.
     fn of(&mut self, kind: &str, conditions: Conditions<'_>) -> &mut NextSignal {
         let (signal, new) = self.named(kind);
         let conditions = conditions.into_iter().flatten().filter(|_| new);
@@ -73,7 +72,7 @@ impl Signals {
             let path: Vec<&str> = path.iter().map(String::as_str).collect();
             match path.as_slice() {
                 ["signal", "data", fields @ ..] => put(&mut signal.data, fields, value),
-                // identifiers come with every signal
+                // Identifiers come with every signal.
                 ["customer", "id"] => {}
                 ["customer", field] => put(&mut signal.attributes, &[*field], value),
                 _ => {}
@@ -118,7 +117,7 @@ impl Signals {
         }
     }
 
-    /// Signals that bring the facts for which a way waits: one for each object that they are of.
+    /// Suggests one signal for each object whose facts a transition is waiting for.
     fn facts(&mut self, state: &Execution, conditions: Conditions<'_>, to: Option<&str>) {
         let wanted = conditions.into_iter().flatten();
         for (path, value) in wanted.flat_map(Expression::wanted) {
@@ -141,7 +140,7 @@ impl Signals {
     }
 }
 
-/// Sets a field within a field; what is there already stays.
+/// Sets a nested field, unless it already has a value.
 fn put(into: &mut BTreeMap<String, Value>, fields: &[&str], value: Value) {
     match fields {
         [] => {}
@@ -155,14 +154,14 @@ fn put(into: &mut BTreeMap<String, Value>, fields: &[&str], value: Value) {
     }
 }
 
-/// When the next timer is due that does something: one of an earlier visit does nothing.
+/// The next due time, ignoring stale timers from earlier visits.
 fn effective_due(state: &Execution) -> Option<Time> {
     let of_now = |t: &&Timer| !t.waits && (t.visit == 0 || t.visit == state.visit.number);
     state.timers.iter().filter(of_now).map(|t| t.due).min()
 }
 
 impl TestRun<'_> {
-    /// What can come after a step, or at first.
+    /// The possible steps after `last`, or at the start of a test.
     pub(super) fn next(&self, last: Option<&Step>) -> Result<Next, String> {
         let state = last.map_or(Ok(None), |step| self.execution(step, &[]))?;
         let active = state.filter(|s| !s.is_ended());

@@ -20,47 +20,42 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// Bytes of the events that the tests of one file may make, roughly.
+/// The approximate limit on the total size of a file's events.
 pub const TRIED_BYTES: usize = 4 * 1024 * 1024;
 
-/// What a file showed. `S` is what became of each step.
+/// The results of a trial. `S` is the caller's representation of a step.
 #[derive(Clone, Debug)]
 pub struct Trial<S> {
     /// One for every test, in order.
     pub tests: Vec<TriedTest<S>>,
-    /// What is no test, each with its place. A test ends at the first.
+    /// Errors in the test file. A test stops at its first error.
     pub problems: Vec<Problem>,
-    /// The file again, each step with what was found; empty with a problem.
+    /// A copy of the file that expects the actual results; empty if there are problems.
     pub as_test: String,
 }
 
-/// What one test showed.
+/// The results of one test in a trial.
 #[derive(Clone, Debug)]
 pub struct TriedTest<S> {
-    /// Its name.
     pub name: String,
-    /// Its line.
     pub line: u32,
     /// The clock before the first step.
     pub start: Time,
-    /// The steps that were made.
     pub steps: Vec<S>,
-    /// What could come after them.
     pub next: Next,
 }
 
-/// What one step did, and what there is after it.
+/// A step's effects and the resulting state.
 #[derive(Debug)]
 pub struct TriedStep<'a> {
-    /// Its line.
     pub line: u32,
     /// The clock after it.
     pub at: Time,
-    /// What became of its signal, in a word for each execution.
+    /// The signal's receipt, as one word per execution.
     pub receipt: Option<&'a str>,
-    /// The same in full.
+    /// The signal's full result in each execution.
     pub parts: &'a [PartOutcome],
-    /// Why something done by hand was refused.
+    /// Why the step's command was refused.
     pub refused: Option<&'a str>,
     /// What happened, in order.
     pub entries: Vec<TrialDecision>,
@@ -68,44 +63,38 @@ pub struct TriedStep<'a> {
     pub actions: &'a [Recorded],
     /// The execution that the step is about, explained; `None` before one started.
     pub execution: Option<(&'a Execution, Explanation)>,
-    /// What was not as expected.
+    /// The failed expectations.
     pub failures: Vec<String>,
-    /// What could come next.
     pub next: Next,
 }
 
-/// One decision: what made it, and its events by execution.
+/// A decision's cause, and its events by execution.
 #[derive(Clone, Debug, PartialEq)]
 pub struct TrialDecision {
-    /// What made it.
     pub cause: Cause,
     /// When it was decided.
     pub at: Time,
-    /// When that occurred.
+    /// The event time.
     pub occurred: Time,
     /// The events.
     pub parts: Vec<(Key, Vec<Event>)>,
 }
 
-/// What made a decision.
+/// The input behind a decision.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Cause {
-    /// A signal.
     Signal(Box<Signal>),
-    /// A timer.
     Timer {
         /// The visit it belongs to; 0 for the execution's own.
         visit: u32,
-        /// Its place.
         place: String,
-        /// Its round.
         round: u32,
     },
-    /// Something done by hand, as a word.
+    /// An operator's command, by name.
     Command(&'static str),
     /// The result of the action of this number.
     Action(u64),
-    /// What waited for the end of a hold.
+    /// The release of an input that was queued during a hold.
     Release,
 }
 
@@ -128,7 +117,7 @@ impl Cause {
         }
     }
 
-    /// Whether the input made this decision too, when it came right after it.
+    /// Whether `input` matches this cause, so that consecutive events belong to the same decision.
     fn is(&self, input: &Input<'_>) -> bool {
         match (self, input) {
             (Cause::Signal(one), Input::Signal(other)) => {
@@ -140,11 +129,11 @@ impl Cause {
     }
 }
 
-/// What a step made, noted while it runs.
+/// The decisions collected while a step runs.
 #[derive(Default)]
 pub(super) struct Shown {
     entries: Vec<TrialDecision>,
-    /// Of all events so far.
+    /// The total size of the events so far.
     bytes: usize,
 }
 
@@ -160,7 +149,7 @@ impl Shown {
         } = input
             && reason == SIMULATED
         {
-            // of the simulation, not of the journey
+            // The simulator produced this event, not the journey.
             return;
         }
         let same = |last: &&mut TrialDecision| last.at == event.at && last.cause.is(input);
@@ -186,7 +175,7 @@ impl Shown {
     }
 }
 
-/// What an event weighs, roughly.
+/// An event's approximate size in bytes.
 fn weight(event: &Event) -> usize {
     128 + match &event.what {
         EventKind::Fact { value, .. }
@@ -198,8 +187,8 @@ fn weight(event: &Event) -> usize {
     }
 }
 
-/// Runs every test of a file on a journey and shows each step. `stop` is asked whenever a timer is to fire, and ends the
-/// test with its text; so does `show`, when it cannot take a step.
+/// Runs every test in a file and passes each step to `show`. `stop` is checked before each timer fires. Either callback can
+/// end the test with a message.
 ///
 /// Each action must pass `check`. One that does not fails, and so does its step.
 pub fn try_out_checked<S>(
@@ -266,7 +255,7 @@ pub fn try_out_checked<S>(
                     }
                 }
             }
-            // the step was looked at before: it names an execution
+            // The step has already been validated.
             tried.next = running.next(last).unwrap_or_default();
             bytes = running.noted.borrow().shown.as_ref().map_or(0, |s| s.bytes);
             ended
@@ -289,7 +278,7 @@ fn full(noted: &Rc<RefCell<Noted>>) -> Option<String> {
 }
 
 impl TestRun<'_> {
-    /// Makes a step; answers what `show` made of it, and what a test would expect that finds the same.
+    /// Runs a step. Returns the result of `show`, and the expectations that would match what happened.
     fn try_step<S>(
         &mut self,
         step: &Spanned<super::Step>,

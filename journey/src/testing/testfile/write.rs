@@ -22,7 +22,7 @@ pub(super) fn test(out: &mut String, test: &Test) {
     if !out.ends_with("tests:\n") {
         out.push('\n');
     }
-    // writing to a String does not fail
+    // Writing to a String does not fail.
     let _ = writeln!(out, "  - test: {}", scalar(&test.test));
     if let Some(start) = &test.start {
         let _ = writeln!(out, "    start: {}", scalar(start));
@@ -100,7 +100,7 @@ fn fields(step: &Step, text: &str) -> Fields {
     }
     fields.extend(step.customer.as_ref().map(|c| ("customer", texts(c))));
     for (name, written) in [("data", &step.data), ("attributes", &step.attributes)] {
-        // the step was made with it: it can be read
+        // The step has already run, so its value is valid.
         let value = written.as_ref().and_then(|w| w.value(text).ok());
         let json = value.and_then(|v| serde_json::from_str(&v.to_json()).ok());
         fields.extend(json.map(|json| (name, json)));
@@ -151,12 +151,12 @@ fn flow(value: &Json) -> String {
     }
 }
 
-/// Words that some reader of YAML takes for something else than a text.
+/// Words that some YAML parsers do not read as strings.
 const OTHERS: [&str; 11] = [
     "true", "false", "null", "yes", "no", "on", "off", "y", "n", "nan", "inf",
 ];
 
-/// A text, with quotes only where it would be read as something else without.
+/// Formats a string, quoting it only if necessary.
 fn scalar(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_-./@+ ".contains(c);
     let word = text.starts_with(|c: char| c.is_ascii_alphabetic())

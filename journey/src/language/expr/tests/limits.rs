@@ -1,4 +1,4 @@
-//! Texts and data that mean harm: refused, in time.
+//! Malicious expressions and data are rejected in bounded time.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods)] // a test may look at the clock: it measures the work
 
