@@ -12,7 +12,7 @@ use crate::shard::read::ReadError;
 use crate::shard::read_visits::went;
 use crate::shard::state::ShardState;
 use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::ByHand;
+use sojourn_journey::decide::CommandKind;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::expr::Expression;
 use sojourn_journey::identifier::{ExecutionId, customer_hash};
@@ -28,7 +28,7 @@ pub const SOURCE: &str = "batch";
 #[derive(Debug)]
 pub enum Operation {
     /// A command to the execution.
-    Command(ByHand),
+    Command(CommandKind),
     /// A signal to its customer.
     Signal(batch_operation::Signal),
     /// An entry into a journey. The batch lists an audience's [`super::members`] instead of executions.
@@ -39,19 +39,19 @@ impl Operation {
     fn new(operation: batch_operation::Operation) -> Operation {
         use batch_operation::Operation as Wire;
         Operation::Command(match operation {
-            Wire::Hold(_) => ByHand::Hold,
-            Wire::Resume(_) => ByHand::Resume,
-            Wire::Stop(stop) => ByHand::Stop {
+            Wire::Hold(_) => CommandKind::Hold,
+            Wire::Resume(_) => CommandKind::Resume,
+            Wire::Stop(stop) => CommandKind::Stop {
                 outcome: stop.outcome,
             },
             Wire::Override(batch_operation::Override { to, run_actions }) => {
-                ByHand::Override { to, run_actions }
+                CommandKind::Override { to, run_actions }
             }
-            Wire::Retry(retry) => ByHand::RetryFailed {
+            Wire::Retry(retry) => CommandKind::RetryFailed {
                 new_key: retry.new_key,
             },
-            Wire::Skip(_) => ByHand::SkipFailed,
-            Wire::Migrate(migration) => ByHand::Migrate(Box::new(migration_from(&migration))),
+            Wire::Skip(_) => CommandKind::SkipFailed,
+            Wire::Migrate(migration) => CommandKind::Migrate(Box::new(migration_from(&migration))),
             Wire::Signal(signal) => return Operation::Signal(signal),
             Wire::Enrol(enrol) => return Operation::Enrol(enrol),
         })
@@ -135,12 +135,12 @@ impl Selection {
         // Failed actions can be retried or skipped after their execution has ended.
         let is_for_failures = matches!(
             self.operation,
-            Operation::Command(ByHand::RetryFailed { .. } | ByHand::SkipFailed)
+            Operation::Command(CommandKind::RetryFailed { .. } | CommandKind::SkipFailed)
         );
         match &self.operation {
             _ if is_for_failures && e.failed.is_empty() => return Some("it has no failed actions"),
             _ if !is_for_failures && e.is_ended() => return Some("it has ended"),
-            Operation::Command(ByHand::Migrate(migration))
+            Operation::Command(CommandKind::Migrate(migration))
                 if !migration.selects(&self.workspace, e) =>
             {
                 return Some("the migration no longer applies to it");

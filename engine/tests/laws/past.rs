@@ -7,7 +7,7 @@ use crate::script::{self, IDENTIFIERS, Operation, Step, object};
 use serde_json::json;
 use sojourn_engine::request::Reply;
 use sojourn_engine::shard::customer::CustomerState;
-use sojourn_journey::decide::ByHand;
+use sojourn_journey::decide::CommandKind;
 use sojourn_journey::event::EventKind;
 use sojourn_journey::migration::Migration;
 use sojourn_journey::signal::{Identifier, Signal};
@@ -268,10 +268,10 @@ fn interrupted(random: &mut Random) -> Vec<Step> {
     let has_instances = random.one_in(3);
     let mut steps = events(random, false);
     let command = |who, what| Step::Command(customer(who), Operation::Plain(what));
-    for what in [ByHand::Hold, ByHand::Resume, ByHand::Resume] {
+    for what in [CommandKind::Hold, CommandKind::Resume, CommandKind::Resume] {
         steps.insert(random.below(steps.len()), command(random.below(3), what));
     }
-    let migrate = ByHand::Migrate(Box::new(Migration {
+    let migrate = CommandKind::Migrate(Box::new(Migration {
         from: 1,
         to: 2,
         recompute: random.one_in(2),
@@ -282,7 +282,7 @@ fn interrupted(random: &mut Random) -> Vec<Step> {
     steps.push(journey(random, "shop.order", has_instances));
     steps.extend((0..3).map(|who| command(who, migrate.clone())));
     steps.extend(rest);
-    steps.extend((0..3).map(|who| command(who, ByHand::Resume)));
+    steps.extend((0..3).map(|who| command(who, CommandKind::Resume)));
     steps.extend([
         END,
         Step::Advance(script::start().plus(Span::from_seconds(60 * DAY))),

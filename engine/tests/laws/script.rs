@@ -5,7 +5,7 @@ use crate::generators::scenario::{self, Row, Scenario};
 use crate::journeys::{Disguise, EVERYTHING, random_list};
 use crate::random::Random;
 use serde_json::json;
-use sojourn_journey::decide::{ByHand, Command};
+use sojourn_journey::decide::{Command, CommandKind};
 use sojourn_journey::execution::Execution;
 use sojourn_journey::linking::Settings;
 use sojourn_journey::migration::Migration;
@@ -56,7 +56,7 @@ impl fmt::Display for Step {
 /// A command for the first of a customer's active executions.
 #[derive(Clone, Debug)]
 pub enum Operation {
-    Plain(ByHand),
+    Plain(CommandKind),
     /// Settles one of the open tasks, counted from the oldest. `None` fails it.
     Task(usize, Option<&'static str>),
 }
@@ -75,7 +75,7 @@ impl Operation {
             Operation::Task(nth, result) => {
                 let mut tasks = state.owed.iter().filter(|o| o.action.awaited.is_some());
                 let result = result.map(|text| Value::String(text.to_owned()));
-                ByHand::CompleteTask {
+                CommandKind::CompleteTask {
                     action: tasks.nth(*nth)?.number,
                     result: result.ok_or_else(|| "no".to_owned()),
                     notes: String::new(),
@@ -191,9 +191,9 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
         script.push(Step::Advance(time(at)));
         match what {
             Signal(row) => script.push(send(&at.to_string(), who, &row, None)),
-            Hold => script.push(command(who, ByHand::Hold)),
-            Resume => script.push(command(who, ByHand::Resume)),
-            Stop => script.push(command(who, ByHand::Stop { outcome: None })),
+            Hold => script.push(command(who, CommandKind::Hold)),
+            Resume => script.push(command(who, CommandKind::Resume)),
+            Stop => script.push(command(who, CommandKind::Stop { outcome: None })),
             Task(nth, result) => {
                 script.push(Step::Command(customer(who), Operation::Task(nth, result)))
             }
@@ -203,7 +203,7 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
             }),
             Migrate => {
                 script.push(Step::Publish("j", next.text(disguise)));
-                let migrate = ByHand::Migrate(Box::new(migration.clone()));
+                let migrate = CommandKind::Migrate(Box::new(migration.clone()));
                 script.extend(["a", "b"].map(|who| command(who, migrate.clone())));
             }
             History(rows, wake) => {

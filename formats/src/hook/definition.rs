@@ -6,7 +6,7 @@ use super::person;
 use super::records::Rules;
 use super::verify::{self, Verify};
 use sojourn_journey::address::ADDRESSES;
-use sojourn_journey::document::{self, Key, Kind, Node};
+use sojourn_journey::document::{self, Key, Node, NodeKind};
 use sojourn_journey::expr::Expression;
 use sojourn_journey::expr::allowance;
 use sojourn_journey::feature::Feature;
@@ -182,8 +182,8 @@ impl Definition {
         })?;
         let add = root.optional("add", |entry| entry.named(EXPRESSIONS))?;
         let attributes = root.optional("attributes", |entry| entry.named(ATTRIBUTES))?;
-        let has_rule_list =
-            (root.get("suppress")).is_some_and(|entry| matches!(entry.node.kind, Kind::List(_)));
+        let has_rule_list = (root.get("suppress"))
+            .is_some_and(|entry| matches!(entry.node.kind, NodeKind::List(_)));
         let rules = root.optional("suppress", |rules| {
             let each = rules.list().into_iter();
             each.map(|rule| suppress(&rule, has_rule_list)).collect()
@@ -250,7 +250,7 @@ fn reply_type(entry: &Entry<'_>) -> Result<&'static str, String> {
 fn answer(entry: &Entry<'_>) -> Result<Reply, String> {
     entry.only(&["status", "type", "body"])?;
     let status = entry.optional("status", |entry| match entry.node.kind {
-        Kind::Int(status @ 200..=299) => Ok(status as u16),
+        NodeKind::Int(status @ 200..=299) => Ok(status as u16),
         _ => Err(entry.error("expected a status from 200 to 299")),
     })?;
     Ok(Reply {
@@ -324,7 +324,7 @@ impl<'a> Entry<'a> {
     }
 
     pub(super) fn is_map(&self) -> bool {
-        matches!(self.node.kind, Kind::Map(_))
+        matches!(self.node.kind, NodeKind::Map(_))
     }
 
     /// Lets the expressions about an event that are parsed from now on read this name.
@@ -336,7 +336,7 @@ impl<'a> Entry<'a> {
     }
 
     pub(super) fn entries(&self) -> Result<&'a [(Key, Node)], String> {
-        let Kind::Map(entries) = &self.node.kind else {
+        let NodeKind::Map(entries) = &self.node.kind else {
             return Err(self.error(&format!("expected a map, found {}", self.node.describe())));
         };
         for (index, (key, _)) in entries.iter().enumerate() {
@@ -361,7 +361,7 @@ impl<'a> Entry<'a> {
     }
 
     pub(super) fn get(&self, key: &str) -> Option<Entry<'a>> {
-        let Kind::Map(entries) = &self.node.kind else {
+        let NodeKind::Map(entries) = &self.node.kind else {
             return None;
         };
         let (_, node) = entries.iter().find(|(k, _)| k.name == key)?;
@@ -384,7 +384,7 @@ impl<'a> Entry<'a> {
     /// The elements of a list. Any other value is a list of one.
     pub(super) fn list(&self) -> Vec<Entry<'a>> {
         let nodes = match &self.node.kind {
-            Kind::List(nodes) => nodes.as_slice(),
+            NodeKind::List(nodes) => nodes.as_slice(),
             _ => std::slice::from_ref(self.node),
         };
         nodes.iter().map(|node| self.child("", node)).collect()
@@ -392,10 +392,11 @@ impl<'a> Entry<'a> {
 
     pub(super) fn text(&self) -> Result<String, String> {
         match (&self.node.kind, &self.node.plain) {
-            (Kind::Text(text), _) => Ok(text.clone()),
-            (Kind::Bool(_) | Kind::Int(_) | Kind::Double(_) | Kind::TooLarge, Some(plain)) => {
-                Ok(plain.clone())
-            }
+            (NodeKind::Text(text), _) => Ok(text.clone()),
+            (
+                NodeKind::Bool(_) | NodeKind::Int(_) | NodeKind::Double(_) | NodeKind::TooLarge,
+                Some(plain),
+            ) => Ok(plain.clone()),
             _ => Err(self.error(&format!(
                 "expected text, found {}; put the value in single quotes",
                 self.node.describe()

@@ -27,7 +27,7 @@ pub use departure::{Departure, DepartureKind};
 pub use explain::{Explanation, Verdict};
 pub use fill::Fill;
 pub use index::{Audiences, MAX_AUDIENCES, MAX_MEASURES, Saved};
-pub(crate) use measure::Kind as MeasureKind;
+pub(crate) use measure::MeasureKind;
 pub use measure::{Measure, Reading, Tally};
 pub use notice::{LATEST_NOTICE, SOURCE, joined, left, notice_of};
 pub use record::{ArmedDate, Cause, Key, Membership, Memberships, Record};

@@ -128,12 +128,12 @@ pub struct Command {
     pub reason: String,
     /// If set, the command is refused unless the execution is still in this visit.
     pub expected_visit: Option<u32>,
-    pub what: ByHand,
+    pub what: CommandKind,
 }
 
 /// The operation that a [`Command`] performs.
 #[derive(Clone, Debug, PartialEq)]
-pub enum ByHand {
+pub enum CommandKind {
     /// Moves to a stage, running the `leave` and `enter` actions.
     Override {
         /// The stage.
@@ -189,38 +189,41 @@ pub enum ByHand {
     ClearIncident,
 }
 
-impl ByHand {
+/// The name of [`CommandKind`] up to 0.3.0.
+pub use CommandKind as ByHand;
+
+impl CommandKind {
     /// The stored name, such as `override` or `retry_action`.
     pub fn word(&self) -> &'static str {
         match self {
-            ByHand::Override { .. } => "override",
-            ByHand::Migrate(_) => "migrate",
-            ByHand::Hold => "hold",
-            ByHand::Resume => "resume",
-            ByHand::Stop { .. } => "stop",
-            ByHand::RetryAction { .. } | ByHand::RetryFailed { .. } => "retry_action",
-            ByHand::SkipAction { .. } | ByHand::SkipFailed => "skip_action",
-            ByHand::ClaimTask { .. } => "claim_task",
-            ByHand::CompleteTask { .. } => "complete_task",
-            ByHand::ClearIncident => "clear_incident",
+            CommandKind::Override { .. } => "override",
+            CommandKind::Migrate(_) => "migrate",
+            CommandKind::Hold => "hold",
+            CommandKind::Resume => "resume",
+            CommandKind::Stop { .. } => "stop",
+            CommandKind::RetryAction { .. } | CommandKind::RetryFailed { .. } => "retry_action",
+            CommandKind::SkipAction { .. } | CommandKind::SkipFailed => "skip_action",
+            CommandKind::ClaimTask { .. } => "claim_task",
+            CommandKind::CompleteTask { .. } => "complete_task",
+            CommandKind::ClearIncident => "clear_incident",
         }
     }
 
     /// Whether the command is allowed on an ended execution, because it affects only an action or an incident.
     pub fn may_follow_the_end(&self) -> bool {
         match self {
-            ByHand::RetryAction { .. }
-            | ByHand::SkipAction { .. }
-            | ByHand::RetryFailed { .. }
-            | ByHand::SkipFailed
-            | ByHand::ClaimTask { .. }
-            | ByHand::CompleteTask { .. }
-            | ByHand::ClearIncident => true,
-            ByHand::Override { .. }
-            | ByHand::Migrate(_)
-            | ByHand::Hold
-            | ByHand::Resume
-            | ByHand::Stop { .. } => false,
+            CommandKind::RetryAction { .. }
+            | CommandKind::SkipAction { .. }
+            | CommandKind::RetryFailed { .. }
+            | CommandKind::SkipFailed
+            | CommandKind::ClaimTask { .. }
+            | CommandKind::CompleteTask { .. }
+            | CommandKind::ClearIncident => true,
+            CommandKind::Override { .. }
+            | CommandKind::Migrate(_)
+            | CommandKind::Hold
+            | CommandKind::Resume
+            | CommandKind::Stop { .. } => false,
         }
     }
 }
@@ -342,7 +345,7 @@ pub fn decide_and_evolve(
     input: Input<'_>,
     moment: Moment,
 ) -> Result<(Vec<Event>, Execution), Refusal> {
-    let mut deciding = Deciding::new(compiled, customer, state.clone(), moment);
+    let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), moment);
     match input {
         Input::Signal(signal) => deciding.signal(signal),
         Input::Customer => {
@@ -377,7 +380,7 @@ pub fn decide_and_evolve(
 }
 
 /// Collects the events of one decision, applying each to a working copy of the state.
-pub(crate) struct Deciding<'a> {
+pub(crate) struct DecisionBuilder<'a> {
     pub compiled: &'a Compiled,
     pub customer: &'a Customer,
     pub state: Execution,
@@ -408,9 +411,9 @@ pub(crate) struct Deciding<'a> {
 }
 
 /// An expression could not be evaluated. The incident has been recorded, and this input causes no move.
-pub(crate) struct Broken;
+pub(crate) struct EvaluationFailed;
 
-impl<'a> Deciding<'a> {
+impl<'a> DecisionBuilder<'a> {
     /// Whether the cluster may use a feature.
     fn has(&self, feature: Feature) -> bool {
         feature.is_available_at(self.level)
@@ -430,7 +433,7 @@ impl<'a> Deciding<'a> {
         state: Execution,
         moment: Moment,
     ) -> Self {
-        let mut deciding = Deciding {
+        let mut deciding = DecisionBuilder {
             compiled,
             customer,
             state,
@@ -519,7 +522,7 @@ impl<'a> Deciding<'a> {
         place: &str,
         signal: Option<&Signal>,
         conditions: [Option<&Expression>; 2],
-    ) -> Result<bool, Broken> {
+    ) -> Result<bool, EvaluationFailed> {
         for condition in conditions.into_iter().flatten() {
             match condition.holds(&self.compiled.base, &self.scope(signal)) {
                 Ok(true) => self.computed(place, &condition.source),
@@ -529,7 +532,7 @@ impl<'a> Deciding<'a> {
                 }
                 Err(Miss::Error(error)) => {
                     self.incident(place, uncomputable(&condition.source, &error));
-                    return Err(Broken);
+                    return Err(EvaluationFailed);
                 }
             }
         }

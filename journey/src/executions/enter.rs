@@ -2,7 +2,7 @@
 
 use crate::compiled::Compiled;
 use crate::customer::Customer;
-use crate::decide::{Deciding, Moment};
+use crate::decide::{DecisionBuilder, Moment};
 use crate::event::{Event, EventKind};
 use crate::execution::Execution;
 use crate::signal::Signal;
@@ -71,7 +71,7 @@ pub fn start(
     let Some(state) = Execution::begin(&started) else {
         return Vec::new();
     };
-    let mut deciding = Deciding::new(compiled, customer, state, moment);
+    let mut deciding = DecisionBuilder::new(compiled, customer, state, moment);
     deciding.events.push(started);
     deciding.begin(signal);
     deciding.finish()

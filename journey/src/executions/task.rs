@@ -4,7 +4,7 @@ use crate::action_kind::Destination;
 use crate::compile::MAX_LISTED;
 use crate::compiled::Compiled;
 use crate::customer::Customer;
-use crate::decide::{ByHand, Command, Input, Moment, Refusal, decide};
+use crate::decide::{Command, CommandKind, Input, Moment, Refusal, decide};
 use crate::event::{Action, ActionOutcome, EventKind};
 use crate::evolve::evolve;
 use crate::execution::{Execution, Owed, Status};
@@ -157,7 +157,7 @@ pub fn preview(
     compiled: &Compiled,
     execution: &Execution,
     customer: &Customer,
-    completion: ByHand,
+    completion: CommandKind,
     moment: Moment,
 ) -> Result<Execution, Refusal> {
     let command = Command {

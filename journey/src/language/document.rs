@@ -31,11 +31,11 @@ pub struct Node {
     pub inner: Option<u32>,
     /// The source text of an unquoted scalar, such as `no` or `1.10`.
     pub plain: Option<String>,
-    pub kind: Kind,
+    pub kind: NodeKind,
 }
 
 #[derive(Clone, Debug)]
-pub enum Kind {
+pub enum NodeKind {
     /// Nothing, `~` or `null`.
     Null,
     /// `true` or `false`; `yes`, `no`, `on` and `off` are texts.
@@ -51,6 +51,9 @@ pub enum Kind {
     /// A map in the order of the document, repeated keys included.
     Map(Vec<(Key, Node)>),
 }
+
+/// The name of [`NodeKind`] up to 0.3.0.
+pub use NodeKind as Kind;
 
 /// A map key with its source location.
 #[derive(Clone, Debug)]
@@ -76,36 +79,36 @@ impl Node {
     /// The type's name for error messages.
     pub fn describe(&self) -> &'static str {
         match self.kind {
-            Kind::Null => "nothing",
-            Kind::Bool(_) => "true or false",
-            Kind::Int(_) => "a whole number",
-            Kind::Double(_) | Kind::TooLarge => "a number",
-            Kind::Text(_) => "a text",
-            Kind::List(_) => "a list",
-            Kind::Map(_) => "a map",
+            NodeKind::Null => "nothing",
+            NodeKind::Bool(_) => "true or false",
+            NodeKind::Int(_) => "a whole number",
+            NodeKind::Double(_) | NodeKind::TooLarge => "a number",
+            NodeKind::Text(_) => "a text",
+            NodeKind::List(_) => "a list",
+            NodeKind::Map(_) => "a map",
         }
     }
 
     /// Converts the node to a [`Value`].
     pub(crate) fn value(self) -> Result<Value, String> {
         Ok(match self.kind {
-            Kind::Null => Value::Null,
-            Kind::Bool(b) => Value::Bool(b),
-            Kind::Int(i) => Value::Int(i),
-            Kind::Double(d) => Value::Double(d),
-            Kind::TooLarge => {
+            NodeKind::Null => Value::Null,
+            NodeKind::Bool(b) => Value::Bool(b),
+            NodeKind::Int(i) => Value::Int(i),
+            NodeKind::Double(d) => Value::Double(d),
+            NodeKind::TooLarge => {
                 return Err(format!(
                     "the whole number {} does not fit in 64 bits; put it in quotes",
                     crate::problem::short(self.plain.as_deref().unwrap_or_default())
                 ));
             }
-            Kind::Text(text) => Value::String(text),
-            Kind::List(list) => Value::List(
+            NodeKind::Text(text) => Value::String(text),
+            NodeKind::List(list) => Value::List(
                 list.into_iter()
                     .map(Node::value)
                     .collect::<Result<_, _>>()?,
             ),
-            Kind::Map(map) => Value::Map(
+            NodeKind::Map(map) => Value::Map(
                 map.into_iter()
                     .map(|(key, node)| Ok((key.name, node.value()?)))
                     .collect::<Result<_, String>>()?,
@@ -263,21 +266,21 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
         column,
         inner: None,
         plain: None,
-        kind: Kind::Null,
+        kind: NodeKind::Null,
     };
     node.kind = match raw.value {
-        Raw::Null => Kind::Null,
+        Raw::Null => NodeKind::Null,
         Raw::Bool(b) => {
             node.plain = word();
-            Kind::Bool(b)
+            NodeKind::Bool(b)
         }
         Raw::Int(i) => {
             node.plain = word();
-            Kind::Int(i)
+            NodeKind::Int(i)
         }
         Raw::TooLarge => {
             node.plain = word();
-            Kind::TooLarge
+            NodeKind::TooLarge
         }
         Raw::Double(d) => {
             node.plain = word();
@@ -287,9 +290,9 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
                     .all(|c| c.is_ascii_digit())
             });
             if whole {
-                Kind::TooLarge
+                NodeKind::TooLarge
             } else {
-                Kind::Double(d)
+                NodeKind::Double(d)
             }
         }
         Raw::Text(value) => {
@@ -303,10 +306,10 @@ fn located(raw: Spanned<Raw>, text: &str) -> Node {
                 () if verbatim_after(1) => Some(column + 1),
                 () => None,
             };
-            Kind::Text(value)
+            NodeKind::Text(value)
         }
-        Raw::List(list) => Kind::List(list.into_iter().map(|n| located(n, text)).collect()),
-        Raw::Map(map) => Kind::Map(
+        Raw::List(list) => NodeKind::List(list.into_iter().map(|n| located(n, text)).collect()),
+        Raw::Map(map) => NodeKind::Map(
             map.into_iter()
                 .map(|(key, value)| {
                     let (line, column) = place(&key.referenced);
@@ -444,14 +447,14 @@ mod tests {
 
     fn shown(node: &Node) -> String {
         let value = match &node.kind {
-            Kind::Null => "null".to_owned(),
-            Kind::Bool(b) => b.to_string(),
-            Kind::Int(i) => i.to_string(),
-            Kind::Double(d) => format!("{d:?}"),
-            Kind::TooLarge => "too large".to_owned(),
-            Kind::Text(t) => format!("{t:?}"),
-            Kind::List(l) => format!("[{}]", l.iter().map(shown).collect::<Vec<_>>().join(" ")),
-            Kind::Map(m) => {
+            NodeKind::Null => "null".to_owned(),
+            NodeKind::Bool(b) => b.to_string(),
+            NodeKind::Int(i) => i.to_string(),
+            NodeKind::Double(d) => format!("{d:?}"),
+            NodeKind::TooLarge => "too large".to_owned(),
+            NodeKind::Text(t) => format!("{t:?}"),
+            NodeKind::List(l) => format!("[{}]", l.iter().map(shown).collect::<Vec<_>>().join(" ")),
+            NodeKind::Map(m) => {
                 let entries: Vec<String> = m
                     .iter()
                     .map(|(k, v)| format!("{}@{}:{} {}", k.name, k.line, k.column, shown(v)))

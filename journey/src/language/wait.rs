@@ -37,12 +37,12 @@ const SHORTEST_REST: Span = Span::from_seconds(20 * 3_600);
 pub struct Wait {
     /// The text, as the author wrote it.
     pub source: String,
-    pub(crate) kind: Kind,
+    pub(crate) kind: WaitKind,
     pub(crate) local: Local,
 }
 
 #[derive(Debug)]
-pub(crate) enum Kind {
+pub(crate) enum WaitKind {
     /// Seconds to weeks, a day being 24 hours.
     Exact(Span),
     /// Days to years by the calendar of a zone.
@@ -63,12 +63,12 @@ pub(crate) enum Kind {
         zone: TimeZone,
     },
     /// Time that passes only while business is open.
-    Business { span: Span, open: Open },
+    Business { span: Span, open: BusinessHours },
 }
 
 /// When business is open.
 #[derive(Debug)]
-pub(crate) struct Open {
+pub(crate) struct BusinessHours {
     pub(crate) from: civil::Time,
     pub(crate) to: civil::Time,
     /// Monday is 0.
@@ -86,15 +86,15 @@ impl Wait {
         let computed = self.local.zone(base, scope);
         let computed = computed.as_ref();
         match &self.kind {
-            Kind::Exact(span) => Ok(from.plus(*span)),
-            Kind::Point(time) => Ok(*time),
-            Kind::Date { time, zone } => {
+            WaitKind::Exact(span) => Ok(from.plus(*span)),
+            WaitKind::Point(time) => Ok(*time),
+            WaitKind::Date { time, zone } => {
                 self.local.on_weekday(*time, None, computed.unwrap_or(zone))
             }
-            Kind::Calendar { span, at, zone } => {
+            WaitKind::Calendar { span, at, zone } => {
                 self.after_days(from, *span, *at, computed.unwrap_or(zone))
             }
-            Kind::Field {
+            WaitKind::Field {
                 field,
                 offset,
                 at,
@@ -117,7 +117,7 @@ impl Wait {
                 let end = at.map_or(end, |at| end.date().to_datetime(at));
                 self.local.on_weekday(end, None, zone)
             }
-            Kind::Business { span, open } => {
+            WaitKind::Business { span, open } => {
                 business(from, *span, open, computed.unwrap_or(&open.zone))
             }
         }
@@ -151,7 +151,7 @@ impl Wait {
     /// The duration, if it is fixed.
     pub fn exact(&self) -> Option<Span> {
         match self.kind {
-            Kind::Exact(span) => Some(span),
+            WaitKind::Exact(span) => Some(span),
             _ => None,
         }
     }
@@ -177,12 +177,12 @@ impl Wait {
         let computed = self.local.zone(base, scope);
         let computed = computed.as_ref();
         let nth = |n: i64| match &self.kind {
-            Kind::Exact(span) => n
+            WaitKind::Exact(span) => n
                 .checked_mul(span.0)
                 .and_then(|all| begin.0.checked_add(all))
                 .map(Time)
                 .ok_or_else(beyond),
-            Kind::Calendar { span, at, zone } => {
+            WaitKind::Calendar { span, at, zone } => {
                 // Weekdays without a span mean each of those days, starting with the first.
                 let all = if span.is_zero() && self.local.weekdays.is_some() {
                     jiff::Span::new().try_days(n - 1)
@@ -192,12 +192,12 @@ impl Wait {
                 let all = all.map_err(|_| beyond())?;
                 self.after_days(begin, all, *at, computed.unwrap_or(zone))
             }
-            Kind::Business { span, open } => {
+            WaitKind::Business { span, open } => {
                 business_after(last, now, *span, open, computed.unwrap_or(&open.zone))
             }
-            Kind::Point(_) | Kind::Date { .. } | Kind::Field { .. } => Err(Miss::Error(
-                "a point in time cannot be an interval".to_owned(),
-            )),
+            WaitKind::Point(_) | WaitKind::Date { .. } | WaitKind::Field { .. } => Err(
+                Miss::Error("a point in time cannot be an interval".to_owned()),
+            ),
         };
         let from = last.max(now);
         // A round that is out of range counts as later.
@@ -227,7 +227,7 @@ impl Wait {
     /// bring the same day's round a second time.
     pub(crate) fn rest_after(&self, last: Time) -> Time {
         match self.kind {
-            Kind::Calendar { .. } if self.follows_zone() => last.plus(SHORTEST_REST),
+            WaitKind::Calendar { .. } if self.follows_zone() => last.plus(SHORTEST_REST),
             _ => last,
         }
     }
@@ -235,7 +235,7 @@ impl Wait {
     /// The expression that gives its time, if it has one.
     pub fn expression(&self) -> Option<&Expression> {
         match &self.kind {
-            Kind::Field { field, .. } => Some(field),
+            WaitKind::Field { field, .. } => Some(field),
             _ => None,
         }
     }
@@ -272,7 +272,7 @@ fn business_after(
     last: Time,
     now: Time,
     span: Span,
-    open: &Open,
+    open: &BusinessHours,
     zone: &TimeZone,
 ) -> Result<Time, Miss> {
     let mut due = last;
@@ -290,7 +290,7 @@ fn business_after(
 }
 
 /// When `span` of open hours has passed since `from`.
-fn business(from: Time, span: Span, open: &Open, zone: &TimeZone) -> Result<Time, Miss> {
+fn business(from: Time, span: Span, open: &BusinessHours, zone: &TimeZone) -> Result<Time, Miss> {
     let mut left = span.0;
     let mut date = local(from, zone)?.date();
     // Allow ten years of closed days before concluding that the business never opens.

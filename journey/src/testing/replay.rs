@@ -18,7 +18,7 @@ const WORKSPACE: &str = "replay";
 
 /// A recorded input.
 #[derive(Clone, Debug)]
-pub enum Step {
+pub enum ReplayStep {
     /// A signal, with its time.
     Signal(Signal),
     /// An awaited action's result. It applies only if the replayed definition also awaits that action.
@@ -30,12 +30,15 @@ pub enum Step {
     },
 }
 
-impl Step {
+/// The name of [`ReplayStep`] up to 0.3.0.
+pub use ReplayStep as Step;
+
+impl ReplayStep {
     /// When it occurred.
     pub fn at(&self) -> Time {
         match self {
-            Step::Signal(signal) => signal.time.unwrap_or_default(),
-            Step::Result { at, .. } => *at,
+            ReplayStep::Signal(signal) => signal.time.unwrap_or_default(),
+            ReplayStep::Result { at, .. } => *at,
         }
     }
 }
@@ -99,7 +102,7 @@ impl Replay {
     /// The replay was stopped, loops without waiting, or lacks an audience. The customer is then not counted.
     pub fn customer(
         &mut self,
-        steps: &[Step],
+        steps: &[ReplayStep],
         now: Time,
         stop: impl Fn() -> Option<String>,
     ) -> Result<Replayed, String> {
@@ -120,8 +123,8 @@ impl Replay {
         });
         for step in steps {
             match step {
-                Step::Signal(signal) => drop(simulation.signal(signal)),
-                Step::Result { at, action, result } => {
+                ReplayStep::Signal(signal) => drop(simulation.signal(signal)),
+                ReplayStep::Result { at, action, result } => {
                     simulation.advance(*at);
                     let owes = simulation.executions().find(|e| awaits(e, Some(action)));
                     if let Some(key) = owes.map(Key::of) {

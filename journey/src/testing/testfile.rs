@@ -26,7 +26,7 @@
 
 use crate::audience::Audience;
 use crate::compiled::Compiled;
-use crate::decide::{ByHand, Command};
+use crate::decide::{Command, CommandKind};
 use crate::document::Written;
 use crate::event::EventKind;
 use crate::execution::{Execution, Status};
@@ -442,7 +442,7 @@ impl<'c> TestRun<'c> {
         }
     }
 
-    fn command(&mut self, step: &Step, what: ByHand) -> Result<Option<String>, String> {
+    fn command(&mut self, step: &Step, what: CommandKind) -> Result<Option<String>, String> {
         let key = Key::of(
             self.execution(step, &[])?
                 .ok_or("no execution has started, so there is nothing to operate on")?,
@@ -507,24 +507,24 @@ impl<'c> TestRun<'c> {
     }
 }
 
-fn by_hand(step: &Step) -> Option<ByHand> {
+fn by_hand(step: &Step) -> Option<CommandKind> {
     if let Some(to) = &step.moves {
-        return Some(ByHand::Override {
+        return Some(CommandKind::Override {
             to: to.clone(),
             run_actions: false,
         });
     }
     if step.retry {
-        return Some(ByHand::RetryFailed { new_key: false });
+        return Some(CommandKind::RetryFailed { new_key: false });
     }
     if step.hold.is_some() {
-        return Some(ByHand::Hold);
+        return Some(CommandKind::Hold);
     }
     if step.resume.is_some() {
-        return Some(ByHand::Resume);
+        return Some(CommandKind::Resume);
     }
     let outcome = step.stop.as_ref()?;
-    Some(ByHand::Stop {
+    Some(CommandKind::Stop {
         outcome: Some(outcome.clone()).filter(|o| !o.is_empty()),
     })
 }

@@ -5,7 +5,7 @@ use crate::scenario::{Operation, Row, Scenario, Step};
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::contact::ContactPolicy;
-use sojourn_journey::decide::{ByHand, Command};
+use sojourn_journey::decide::{Command, CommandKind};
 use sojourn_journey::event::{Action, Event, EventKind};
 use sojourn_journey::execution::Execution;
 use sojourn_journey::linking::Settings;
@@ -145,9 +145,9 @@ impl<'s> World<'s> {
         self.simulation.advance(time(step.at));
         match &step.what {
             Operation::Signal(row) => self.send(step, row, None),
-            Operation::Hold => self.command(step.who, ByHand::Hold),
-            Operation::Resume => self.command(step.who, ByHand::Resume),
-            Operation::Stop => self.command(step.who, ByHand::Stop { outcome: None }),
+            Operation::Hold => self.command(step.who, CommandKind::Hold),
+            Operation::Resume => self.command(step.who, CommandKind::Resume),
+            Operation::Stop => self.command(step.who, CommandKind::Stop { outcome: None }),
             Operation::Task(nth, result) => {
                 let Some(action) = self.task(step.who, *nth) else {
                     return;
@@ -157,7 +157,7 @@ impl<'s> World<'s> {
                     .ok_or_else(|| "no".to_owned());
                 self.command(
                     step.who,
-                    ByHand::CompleteTask {
+                    CommandKind::CompleteTask {
                         action,
                         result,
                         notes: String::new(),
@@ -197,7 +197,7 @@ impl<'s> World<'s> {
         });
     }
 
-    fn command(&mut self, who: &str, what: ByHand) {
+    fn command(&mut self, who: &str, what: CommandKind) {
         let command = Command {
             id: String::new(),
             actor: "test".to_owned(),

@@ -2,7 +2,7 @@
 
 use crate::helper::{at, compile, problems, signal};
 use sojourn_journey::audience::Audience;
-use sojourn_journey::replay::{Replay, Step};
+use sojourn_journey::replay::{Replay, ReplayStep};
 use sojourn_journey::testfile::{self, Trial, try_out_checked};
 use sojourn_journey::time::Span;
 use std::sync::Arc;
@@ -259,8 +259,8 @@ fn a_trial_suggests_the_signals_and_the_wait_that_lead_into_an_audience() {
 #[test]
 fn a_replay_computes_memberships_from_the_recorded_signals() {
     let steps = [
-        Step::Signal(signal("web.signup", "1", at("0s"))),
-        Step::Signal(signal(
+        ReplayStep::Signal(signal("web.signup", "1", at("0s"))),
+        ReplayStep::Signal(signal(
             r#"crm.updated attributes={"plan":"pro"}"#,
             "2",
             at("10d"),

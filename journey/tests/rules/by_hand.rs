@@ -1,7 +1,7 @@
 //! Operators' commands (override, hold, resume and stop), and the inputs that are queued during a hold.
 
 use crate::helper::{World, check, compile, key, signal};
-use sojourn_journey::decide::{ByHand, Gate, Input, Moment, decide};
+use sojourn_journey::decide::{CommandKind, Gate, Input, Moment, decide};
 use sojourn_journey::limits;
 use sojourn_journey::owed::{Effect, owed};
 use sojourn_journey::receipt::{Fate, fate};
@@ -241,23 +241,23 @@ fn each_command_has_the_word_that_records_bear() {
     let to = "open".to_owned();
     for (what, word) in [
         (
-            ByHand::Override {
+            CommandKind::Override {
                 to,
                 run_actions: false,
             },
             "override",
         ),
-        (ByHand::Hold, "hold"),
-        (ByHand::Resume, "resume"),
-        (ByHand::Stop { outcome: None }, "stop"),
+        (CommandKind::Hold, "hold"),
+        (CommandKind::Resume, "resume"),
+        (CommandKind::Stop { outcome: None }, "stop"),
         (
-            ByHand::RetryAction {
+            CommandKind::RetryAction {
                 action: 1,
                 new_key: false,
             },
             "retry_action",
         ),
-        (ByHand::SkipAction { action: 1 }, "skip_action"),
+        (CommandKind::SkipAction { action: 1 }, "skip_action"),
     ] {
         assert_eq!(what.word(), word);
     }

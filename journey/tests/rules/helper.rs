@@ -2,7 +2,7 @@
 
 use sojourn_journey::compile::{Journey, Known};
 use sojourn_journey::compiled::Compiled;
-use sojourn_journey::decide::{AttemptResult, ByHand, Command};
+use sojourn_journey::decide::{AttemptResult, Command, CommandKind};
 use sojourn_journey::event::{ActionOutcome, Cause, Event, EventKind};
 use sojourn_journey::execution::{Execution, VARIABLE_SINCE};
 use sojourn_journey::signal::{Identifier, Signal};
@@ -188,23 +188,23 @@ impl World {
         let (word, rest) = what.split_once(' ').unwrap_or((what, ""));
         let answer = match word {
             "wait" => String::new(),
-            "hold" => self.command(ByHand::Hold, None),
-            "resume" => self.command(ByHand::Resume, None),
+            "hold" => self.command(CommandKind::Hold, None),
+            "resume" => self.command(CommandKind::Resume, None),
             "stop" => self.command(
-                ByHand::Stop {
+                CommandKind::Stop {
                     outcome: Some(rest.to_owned()).filter(|r| !r.is_empty()),
                 },
                 None,
             ),
             "override" => self.command(
-                ByHand::Override {
+                CommandKind::Override {
                     to: rest.to_owned(),
                     run_actions: false,
                 },
                 None,
             ),
             "override+" => self.command(
-                ByHand::Override {
+                CommandKind::Override {
                     to: rest.to_owned(),
                     run_actions: true,
                 },
@@ -216,7 +216,7 @@ impl World {
                     .expect("visit N override STAGE");
                 let visit = visit.parse().expect("a number");
                 self.command(
-                    ByHand::Override {
+                    CommandKind::Override {
                         to: to.to_owned(),
                         run_actions: false,
                     },
@@ -242,7 +242,7 @@ impl World {
                 },
             ),
             "again" | "again+" => {
-                let what = ByHand::RetryAction {
+                let what = CommandKind::RetryAction {
                     action: self.failed(rest),
                     new_key: word == "again+",
                 };
@@ -250,9 +250,9 @@ impl World {
             }
             "skip" => {
                 let action = self.failed(rest);
-                self.command(ByHand::SkipAction { action }, None)
+                self.command(CommandKind::SkipAction { action }, None)
             }
-            "clear" => self.command(ByHand::ClearIncident, None),
+            "clear" => self.command(CommandKind::ClearIncident, None),
             "defer" => {
                 let next = now.plus(after("1m"));
                 let error = "later".to_owned();
@@ -277,7 +277,7 @@ impl World {
         (answer, self.log.take().join(" | "))
     }
 
-    pub fn command(&mut self, what: ByHand, expected_visit: Option<u32>) -> String {
+    pub fn command(&mut self, what: CommandKind, expected_visit: Option<u32>) -> String {
         let key = Key::of(self.execution());
         let text = |t: &str| t.to_owned();
         let command = Command {

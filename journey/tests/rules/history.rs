@@ -4,7 +4,7 @@ use crate::helper::{World, at, compile, key, short, signal};
 use proptest::prelude::*;
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{ByHand, Command, Input, Moment, decide};
+use sojourn_journey::decide::{Command, CommandKind, Input, Moment, decide};
 use sojourn_journey::enter::enter;
 use sojourn_journey::event::Event;
 use sojourn_journey::evolve::evolve;
@@ -69,8 +69,8 @@ impl Owner {
             "live" => self.signal(rest, self.now, false),
             "end" => self.replay(self.now),
             "wait" => self.wait(at(rest)),
-            "hold" => self.command(ByHand::Hold),
-            "resume" => self.command(ByHand::Resume),
+            "hold" => self.command(CommandKind::Hold),
+            "resume" => self.command(CommandKind::Resume),
             _ => panic!("unknown step {step:?}"),
         }
         std::mem::take(&mut self.log).join(" | ")
@@ -126,7 +126,7 @@ impl Owner {
         self.decide(self.last().run, input, moment);
     }
 
-    fn command(&mut self, what: ByHand) {
+    fn command(&mut self, what: CommandKind) {
         let command = Command {
             id: "c".to_owned(),
             actor: "ann".to_owned(),

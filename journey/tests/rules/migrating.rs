@@ -3,7 +3,7 @@
 use crate::helper::{START, at, compile, key, short, signal};
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::customer::Customer;
-use sojourn_journey::decide::{ByHand, Command, Input, Moment, decide, migrate};
+use sojourn_journey::decide::{Command, CommandKind, Input, Moment, decide, migrate};
 use sojourn_journey::enter::enter;
 use sojourn_journey::event::{Event, EventKind};
 use sojourn_journey::evolve::evolve;
@@ -24,7 +24,7 @@ pub fn journey(head: &str, stage: &str) -> String {
     )
 }
 
-fn command(what: ByHand) -> Command {
+fn command(what: CommandKind) -> Command {
     Command {
         id: "c".into(),
         actor: "ann".into(),
@@ -99,8 +99,8 @@ impl Run {
     /// Sends a signal, or `hold` or `resume`.
     pub fn send(&mut self, what: &str) -> &mut Run {
         match what {
-            "hold" => self.decide(Input::Command(&command(ByHand::Hold))),
-            "resume" => self.decide(Input::Command(&command(ByHand::Resume))),
+            "hold" => self.decide(Input::Command(&command(CommandKind::Hold))),
+            "resume" => self.decide(Input::Command(&command(CommandKind::Resume))),
             _ => {
                 let id = self.decisions.len().to_string();
                 self.decide(Input::Signal(&signal(what, &id, self.now)));
@@ -137,7 +137,7 @@ impl Run {
             new: &new,
         };
         let (order, moment) = (
-            command(ByHand::Migrate(Box::new(migration.clone()))),
+            command(CommandKind::Migrate(Box::new(migration.clone()))),
             Moment::now(self.now),
         );
         let events = migrate(versions, state, customer, &order, &filled, moment);

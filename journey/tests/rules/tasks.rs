@@ -1,7 +1,7 @@
 //! The outcomes and notes of tasks, and tasks that the customer leaves behind.
 
 use crate::helper::{World, at, compile, key, problems};
-use sojourn_journey::decide::{ByHand, Moment};
+use sojourn_journey::decide::{CommandKind, Moment};
 use sojourn_journey::task::{Task, preview};
 use sojourn_journey::testfile;
 use sojourn_journey::value::Value;
@@ -34,8 +34,8 @@ fn started(keys: &str) -> World {
     world
 }
 
-fn completion(world: &World, json: &str, notes: &str) -> ByHand {
-    ByHand::CompleteTask {
+fn completion(world: &World, json: &str, notes: &str) -> CommandKind {
+    CommandKind::CompleteTask {
         action: world.execution().owed[0].number,
         result: Value::from_json(json.as_bytes()),
         notes: notes.to_owned(),

@@ -8,7 +8,7 @@ use sojourn_cluster::{Group, GroupId, NodeId};
 use sojourn_engine::convert::signal::signal_from;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{ExecutionKey, Input, Reply, Responder};
-use sojourn_journey::decide::{ByHand, Command};
+use sojourn_journey::decide::{Command, CommandKind};
 use sojourn_proto::v1;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -27,12 +27,12 @@ fn input(known: Known) -> Option<Input> {
         });
     };
     let what = match operation {
-        Operation::Hold => ByHand::Hold,
-        Operation::Resume => ByHand::Resume,
-        Operation::Stop => ByHand::Stop {
+        Operation::Hold => CommandKind::Hold,
+        Operation::Resume => CommandKind::Resume,
+        Operation::Stop => CommandKind::Stop {
             outcome: Some("stopped".to_owned()),
         },
-        Operation::Override(to) => ByHand::Override {
+        Operation::Override(to) => CommandKind::Override {
             to: to.to_owned(),
             run_actions: false,
         },

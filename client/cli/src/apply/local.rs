@@ -109,7 +109,7 @@ fn definition(
 }
 
 fn entry(map: Node, key: &str) -> Option<Node> {
-    let document::Kind::Map(entries) = map.kind else {
+    let document::NodeKind::Map(entries) = map.kind else {
         return None;
     };
     let found = entries.into_iter().find(|(k, _)| k.name == key);
@@ -175,13 +175,13 @@ fn resolve(from: &str, relative: &str) -> String {
 fn with_versions(test: &File, files: &[&File], used: &mut BTreeSet<String>) -> File {
     let root = yaml::parse(&test.text).ok();
     let versions = root.and_then(|root| entry(root, "versions"));
-    let Some(document::Kind::Map(versions)) = versions.map(|node| node.kind) else {
+    let Some(document::NodeKind::Map(versions)) = versions.map(|node| node.kind) else {
         return test.clone();
     };
     let mut lines: Vec<String> = test.text.split('\n').map(str::to_owned).collect();
     // Later values go first, so that the columns of earlier ones on the same line stay valid.
     for (_, node) in versions.iter().rev() {
-        let document::Kind::Text(written) = &node.kind else {
+        let document::NodeKind::Text(written) = &node.kind else {
             continue;
         };
         let path = resolve(&test.path, written);

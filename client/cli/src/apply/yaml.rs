@@ -1,6 +1,6 @@
 //! Reads settings from YAML, with the line of each mistake, and writes them back.
 
-use sojourn_journey::document::{self, Key, Kind, Node};
+use sojourn_journey::document::{self, Key, Node, NodeKind};
 use sojourn_proto::v1;
 use std::fmt::Display;
 use std::str::FromStr;
@@ -29,10 +29,10 @@ pub(super) fn parse(text: &str) -> Parsed<Node> {
 pub(super) fn choose(node: &mut Node, workspace: &str) -> Parsed<bool> {
     const KEY: &str = "per_workspace";
     let mut varies = false;
-    while let Kind::Map(entries) = &node.kind
+    while let NodeKind::Map(entries) = &node.kind
         && let [(key, values)] = entries.as_slice()
         && key.name == KEY
-        && matches!(values.kind, Kind::Map(_))
+        && matches!(values.kind, NodeKind::Map(_))
     {
         let values = unique_entries(values.clone())?;
         let named = |name: &str| values.iter().find(|(key, _)| key.name == name);
@@ -45,8 +45,8 @@ pub(super) fn choose(node: &mut Node, workspace: &str) -> Parsed<bool> {
         (*node, varies) = (value.clone(), true);
     }
     let children: Vec<&mut Node> = match &mut node.kind {
-        Kind::List(items) => items.iter_mut().collect(),
-        Kind::Map(entries) => entries.iter_mut().map(|(_, value)| value).collect(),
+        NodeKind::List(items) => items.iter_mut().collect(),
+        NodeKind::Map(entries) => entries.iter_mut().map(|(_, value)| value).collect(),
         _ => Vec::new(),
     };
     for child in children {
@@ -57,19 +57,19 @@ pub(super) fn choose(node: &mut Node, workspace: &str) -> Parsed<bool> {
 
 pub(super) fn text(node: Node) -> Parsed<String> {
     match (&node.kind, &node.plain) {
-        (Kind::Text(text), _) => Ok(text.clone()),
-        (Kind::Map(_), _) => Err(expected(
+        (NodeKind::Text(text), _) => Ok(text.clone()),
+        (NodeKind::Map(_), _) => Err(expected(
             &node,
             "text (to embed a document, put `|` after the key)",
         )),
-        (Kind::Null | Kind::List(_), _) | (_, None) => Err(expected(&node, "text")),
+        (NodeKind::Null | NodeKind::List(_), _) | (_, None) => Err(expected(&node, "text")),
         (_, Some(plain)) => Ok(plain.clone()),
     }
 }
 
 pub(super) fn boolean(node: Node) -> Parsed<bool> {
     match node.kind {
-        Kind::Bool(value) => Ok(value),
+        NodeKind::Bool(value) => Ok(value),
         _ => Err(expected(&node, "true or false")),
     }
 }
@@ -94,7 +94,7 @@ pub(super) fn positive<T: FromStr + Default + PartialOrd>(node: Node) -> Parsed<
 /// Reads a list. A single value counts as a list of one.
 pub(super) fn list<T>(node: Node, read: impl FnMut(Node) -> Parsed<T>) -> Parsed<Vec<T>> {
     match node.kind {
-        Kind::List(items) => items.into_iter().map(read).collect(),
+        NodeKind::List(items) => items.into_iter().map(read).collect(),
         _ => std::iter::once(node).map(read).collect(),
     }
 }
@@ -105,7 +105,7 @@ pub(super) fn texts(node: Node) -> Parsed<Vec<String>> {
 
 fn entries(node: Node) -> Parsed<Vec<(Key, Node)>> {
     match node.kind {
-        Kind::Map(entries) => Ok(entries),
+        NodeKind::Map(entries) => Ok(entries),
         _ => Err(expected(&node, "keys and values")),
     }
 }
@@ -177,7 +177,7 @@ impl Fields {
         self.known.push(key);
         let index = self.entries.iter().position(|(k, _)| k.name == key);
         let node = index.map(|index| self.entries.remove(index).1);
-        let node = node.filter(|node| !matches!(node.kind, Kind::Null));
+        let node = node.filter(|node| !matches!(node.kind, NodeKind::Null));
         node.map(read).transpose().map_err(|mut problem| {
             problem.path = format!("{key}.{}", problem.path);
             problem.path = problem.path.trim_end_matches('.').to_owned();

@@ -12,7 +12,7 @@ use crate::request::{ExecutionKey, Input, Reply};
 use crate::shard::customer::CustomerState;
 use crate::shard::read::ReadError;
 use sojourn_journey::activity::Activity;
-use sojourn_journey::decide::{ByHand, Command};
+use sojourn_journey::decide::{Command, CommandKind};
 use sojourn_journey::event::EventKind;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::identifier::ExecutionId;
@@ -105,7 +105,7 @@ impl AwakeCustomer {
         let Some(execution) = execution else {
             return Ok(Answer::Skipped("it has ended".to_owned()).into());
         };
-        let holds = matches!(selection.operation, Operation::Command(ByHand::Hold));
+        let holds = matches!(selection.operation, Operation::Command(CommandKind::Hold));
         let response = match selection.excludes(&view, &record.customer, execution, self.now()) {
             Some(why) => Answer::Skipped(why.to_owned()).into(),
             // The usual message quotes the reason for the hold, which an erasure could not remove from the results.

@@ -1,7 +1,7 @@
 //! Reads an audience file.
 
 use super::{Key, Measure};
-use crate::document::{self, Kind, Node};
+use crate::document::{self, Node, NodeKind};
 use crate::expr::allowance;
 use crate::expr::{Base, Expression};
 use crate::feature::Feature;
@@ -151,8 +151,8 @@ impl<'a> Fields<'a> {
     fn optional<T>(&mut self, key: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
         let node = *self.values.get(key)?;
         let parsed = match (&node.kind, &node.plain) {
-            (Kind::Null, _) => return None,
-            (Kind::Text(text), _) | (_, Some(text)) => parse(text),
+            (NodeKind::Null, _) => return None,
+            (NodeKind::Text(text), _) | (_, Some(text)) => parse(text),
             _ => Err(format!("expected text, found {}", node.describe())),
         };
         let place = (node.line, node.column);
@@ -162,7 +162,7 @@ impl<'a> Fields<'a> {
 
     fn required<T>(&mut self, key: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
         let node = self.values.get(key);
-        if node.is_none_or(|node| matches!(node.kind, Kind::Null)) {
+        if node.is_none_or(|node| matches!(node.kind, NodeKind::Null)) {
             let message = format!("the key `{key}` is missing");
             self.problems.push(problem((1, 1), "", message));
         }
@@ -173,7 +173,7 @@ impl<'a> Fields<'a> {
 fn read(text: &str, rules: Rules) -> Result<Audience, Vec<Problem>> {
     let root = document::read(text);
     let root = root.map_err(|e| vec![problem((e.line, e.column), "", e.message)])?;
-    let Kind::Map(entries) = &root.kind else {
+    let NodeKind::Map(entries) = &root.kind else {
         let found = root.describe();
         let message = format!("expected the keys `audience` and `when`, found {found}");
         return Err(vec![problem((root.line, root.column), "", message)]);

@@ -21,7 +21,7 @@ const ANY_NUMBER: i64 = i64::MAX / 4;
 
 /// How a measure aggregates its signals.
 #[derive(Debug)]
-pub(crate) enum Kind {
+pub(crate) enum MeasureKind {
     Happened,
     Count,
     Sum(Expression),
@@ -36,7 +36,7 @@ pub struct Measure {
     pub signal_type: String,
     /// Identifies its tally. All periods of `happened` share the tally of their signal type and condition.
     pub(super) key: u64,
-    kind: Kind,
+    kind: MeasureKind,
     period: Option<Span>,
     condition: Option<Expression>,
     options: Options,
@@ -98,16 +98,16 @@ impl Measure {
     }
 
     pub(crate) fn new(
-        kind: Kind,
+        kind: MeasureKind,
         signal_type: String,
         period: Option<Span>,
         condition: Option<Expression>,
         options: &Options,
     ) -> Measure {
         let (name, value) = match &kind {
-            Kind::Happened => ("happened", None),
-            Kind::Count => ("count", None),
-            Kind::Sum(value) => ("sum", Some(value.source.as_str())),
+            MeasureKind::Happened => ("happened", None),
+            MeasureKind::Count => ("count", None),
+            MeasureKind::Sum(value) => ("sum", Some(value.source.as_str())),
         };
         let condition_text = condition.as_ref().map(|c| c.source.as_str());
         let mut arguments = vec![signal_type.clone()];
@@ -115,7 +115,7 @@ impl Measure {
         arguments.extend(value.into_iter().chain(condition_text).map(str::to_owned));
         // Records store the hash of this text, so it must never change.
         let mut identity = match (&kind, period) {
-            (Kind::Happened, _) | (_, None) => match condition_text {
+            (MeasureKind::Happened, _) | (_, None) => match condition_text {
                 Some(condition) => format!("{name}\0{signal_type}\0{condition}"),
                 None => signal_type.clone(),
             },
@@ -128,7 +128,7 @@ impl Measure {
         };
         let mut options = options.clone();
         let reads_zone = condition.as_ref().is_some_and(Expression::reads_zone)
-            || matches!(&kind, Kind::Sum(value) if value.reads_zone());
+            || matches!(&kind, MeasureKind::Sum(value) if value.reads_zone());
         // Audiences in different zones can share a tally only if it does not depend on the zone.
         match options.base.zone.iana_name().filter(|zone| *zone != "UTC") {
             Some(zone) if reads_zone && options.base.newest_rules() == Rules::Current => {
@@ -149,7 +149,7 @@ impl Measure {
 
     /// Whether it is a `count` or a `sum`.
     pub fn is_total(&self) -> bool {
-        !matches!(self.kind, Kind::Happened)
+        !matches!(self.kind, MeasureKind::Happened)
     }
 
     /// Whether the latest time of its signal type, which a record's activity may have, is not enough to fill it.
@@ -164,7 +164,7 @@ impl Measure {
 
     /// Whether it needs more of a signal than its type and time.
     pub(super) fn reads_data(&self) -> bool {
-        self.condition.is_some() || matches!(self.kind, Kind::Sum(_))
+        self.condition.is_some() || matches!(self.kind, MeasureKind::Sum(_))
     }
 
     pub(super) fn has_period(&self) -> bool {
@@ -249,7 +249,7 @@ impl Measure {
         {
             return Ok(None);
         }
-        let Kind::Sum(value) = &self.kind else {
+        let MeasureKind::Sum(value) = &self.kind else {
             return Ok(Some(1));
         };
         let value = value.eval(base, &scope)?;
@@ -376,25 +376,25 @@ impl Measure {
         let lowest = total.unwrap_or(0);
         let amount = match reading {
             Reading::AtLeast(bound) if self.has_failed(memberships, now) => match self.kind {
-                Kind::Sum(_) => lowest.max(bound),
+                MeasureKind::Sum(_) => lowest.max(bound),
                 _ => lowest.max((bound as f64 / UNITS).ceil() as i64),
             },
             Reading::Highest if self.is_incomplete(memberships, now) => ANY_NUMBER,
             _ => lowest,
         };
         Ok(match self.kind {
-            Kind::Happened if total.is_none() && self.is_incomplete(memberships, now) => {
+            MeasureKind::Happened if total.is_none() && self.is_incomplete(memberships, now) => {
                 return Err(Miss::Unknown(vec![self.text.clone()]));
             }
-            Kind::Happened => Value::Bool(total.is_some()),
-            Kind::Count => Value::Int(amount),
-            Kind::Sum(_) => Value::Double(amount as f64 / UNITS),
+            MeasureKind::Happened => Value::Bool(total.is_some()),
+            MeasureKind::Count => Value::Int(amount),
+            MeasureKind::Sum(_) => Value::Double(amount as f64 / UNITS),
         })
     }
 
     /// Adds the end of the last slot, and of each slot whose expiry takes the total to, from or across `bound`.
     fn crossings(&self, slots: &[(i64, i64)], bound: f64, into: &mut Vec<Time>) {
-        let is_count = matches!(self.kind, Kind::Count);
+        let is_count = matches!(self.kind, MeasureKind::Count);
         let units = if is_count { 1.0 } else { UNITS };
         let (mut total, mut magnitude, mut later) = (0_i64, 0_i64, None);
         for &(slot, amount) in slots.iter().rev() {
@@ -439,8 +439,8 @@ impl Measure {
     pub fn slots(&self, memberships: &Memberships) -> Vec<(Time, f64)> {
         let width = if self.is_total() { self.width() } else { 1 };
         let units = match self.kind {
-            Kind::Sum(_) => UNITS,
-            Kind::Happened | Kind::Count => 1.0,
+            MeasureKind::Sum(_) => UNITS,
+            MeasureKind::Happened | MeasureKind::Count => 1.0,
         };
         let tally = memberships.tally(self.key).into_iter();
         let slots = tally.flat_map(|tally| &tally.slots);

@@ -7,7 +7,7 @@ use super::{
 use crate::activity::Times;
 use crate::compiled::Compiled;
 use crate::customer::{Customer, Run};
-use crate::decide::{self as rules, ByHand, Moment, Refusal};
+use crate::decide::{self as rules, CommandKind, Moment, Refusal};
 use crate::enter::{self, Start};
 use crate::event::Event;
 use crate::evolve::evolve;
@@ -104,7 +104,7 @@ pub(super) fn prepare(
         let runs = runs.filter(|r| r.journey == journey && r.instance == instance);
         let shows_end = |r: &Run| key.run < r.run || (key.run == r.run && !r.is_active());
         let is_settled = found.is_none() && key.run > 0 && runs.clone().any(shows_end);
-        if is_settled && command.what == ByHand::ClearIncident {
+        if is_settled && command.what == CommandKind::ClearIncident {
             let ended = context.fetched.ended.as_ref();
             let ended = ended.ok_or_else(|| Need::Ended(key.clone()))?;
             found = ended.as_ref().map(|e| (e.run, e.version));
@@ -213,7 +213,7 @@ pub fn decide(
         after = Execution::replay(&events).map(Arc::new);
     } else if let Some(state) = &mut after {
         if let (Some(target), Some(Input::Command(_, command))) = (target, input)
-            && let ByHand::Migrate(migration) = &command.what
+            && let CommandKind::Migrate(migration) = &command.what
         {
             let versions = Versions {
                 migration,

@@ -1,6 +1,6 @@
 //! The inputs of a turn.
 
-use crate::decide::{self, AttemptResult, ByHand, Command};
+use crate::decide::{self, AttemptResult, Command, CommandKind};
 use crate::execution::{Execution, Timer};
 use crate::linking::Conflict;
 use crate::migration::Migration;
@@ -101,7 +101,7 @@ impl<'a> Input<'a> {
             Input::Command(
                 _,
                 Command {
-                    what: ByHand::Migrate(migration),
+                    what: CommandKind::Migrate(migration),
                     ..
                 },
             ) => Some(migration),

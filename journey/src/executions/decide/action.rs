@@ -1,6 +1,6 @@
 //! Handles the result of an attempt at an action. A failure never undoes the move that created the action.
 
-use super::{AttemptResult, Deciding};
+use super::{AttemptResult, DecisionBuilder};
 use crate::action_kind::Destination;
 use crate::event::{ActionOutcome, EventKind};
 use crate::execution::Owed;
@@ -13,7 +13,7 @@ use super::render::{result_path, status_path};
 /// The signal type that reports a failed action.
 pub const ACTION_FAILED: &str = "action.failed";
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Records a result, unless it belongs to an attempt other than the current one.
     pub(super) fn action_result(&mut self, number: u64, attempt: u32, result: AttemptResult) {
         let current = |o: &&Owed| o.number == number && o.attempts.saturating_add(1) == attempt;

@@ -3,7 +3,7 @@
 //! A signal can fit several entries of one type, and a later signal may fit only the entry that it was given. The
 //! execution therefore notes which entries each counted signal fits, and reassigns them as needed (bipartite matching).
 
-use super::{Broken, Deciding};
+use super::{DecisionBuilder, EvaluationFailed};
 use crate::compiled::Transition;
 use crate::event::EventKind;
 use crate::notes::Progress;
@@ -16,14 +16,14 @@ fn bit(entry: usize) -> Entries {
     u32::try_from(entry).map_or(0, |entry| 1_u64.checked_shl(entry).unwrap_or(0))
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// The entries whose type and `where` the signal meets.
     pub(super) fn fitting_entries(
         &mut self,
         transition: &Transition,
         kinds: &[String],
         signal: &Signal,
-    ) -> Result<Entries, Broken> {
+    ) -> Result<Entries, EvaluationFailed> {
         let mut fitting = 0;
         for (entry, kind) in kinds.iter().enumerate() {
             let tests = [transition.where_.as_ref(), transition.trigger.filter(entry)];

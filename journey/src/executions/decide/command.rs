@@ -1,14 +1,14 @@
 //! Operators' commands, such as override, hold, resume and stop. They are the only inputs that can be refused. Commands for
 //! failed actions are in `failed`.
 
-use super::moves::Why;
-use super::{ByHand, Command, Deciding, Refusal};
+use super::moves::MoveContext;
+use super::{Command, CommandKind, DecisionBuilder, Refusal};
 use crate::compiled::Stage;
 use crate::definition::is_slug;
 use crate::event::{By, Cause, EventKind};
 use crate::execution::Status;
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Checks that a command still applies, and returns its author.
     pub(super) fn accept(&self, command: &Command) -> Result<By, Refusal> {
         if let Some(ended) = self.state.ended
@@ -37,29 +37,35 @@ impl Deciding<'_> {
         let by = self.accept(command)?;
         self.ignores_departures = matches!(
             command.what,
-            ByHand::Override { .. } | ByHand::RetryAction { .. } | ByHand::RetryFailed { .. }
+            CommandKind::Override { .. }
+                | CommandKind::RetryAction { .. }
+                | CommandKind::RetryFailed { .. }
         );
         match &command.what {
-            ByHand::Override { to, run_actions } => self.override_to(to, *run_actions, by),
-            ByHand::Migrate(_) => Err(Refusal::new("a migration needs the version to migrate to")),
-            ByHand::Hold => self.hold(by),
-            ByHand::Resume => self.resume(by),
-            ByHand::Stop { outcome } => self.stop(outcome.as_deref(), by),
-            ByHand::RetryAction { action, new_key } => self.retry_action(*action, *new_key, by),
-            ByHand::SkipAction { action } => self.skip_action(*action, by),
-            ByHand::RetryFailed { new_key } => {
+            CommandKind::Override { to, run_actions } => self.override_to(to, *run_actions, by),
+            CommandKind::Migrate(_) => {
+                Err(Refusal::new("a migration needs the version to migrate to"))
+            }
+            CommandKind::Hold => self.hold(by),
+            CommandKind::Resume => self.resume(by),
+            CommandKind::Stop { outcome } => self.stop(outcome.as_deref(), by),
+            CommandKind::RetryAction { action, new_key } => {
+                self.retry_action(*action, *new_key, by)
+            }
+            CommandKind::SkipAction { action } => self.skip_action(*action, by),
+            CommandKind::RetryFailed { new_key } => {
                 self.each_failed(|this, action| this.retry_action(action, *new_key, by.clone()))
             }
-            ByHand::SkipFailed => {
+            CommandKind::SkipFailed => {
                 self.each_failed(|this, action| this.skip_action(action, by.clone()))
             }
-            ByHand::ClaimTask { action, to } => self.claim_task(*action, to, by),
-            ByHand::CompleteTask {
+            CommandKind::ClaimTask { action, to } => self.claim_task(*action, to, by),
+            CommandKind::CompleteTask {
                 action,
                 result,
                 notes,
             } => self.complete_task(*action, result, notes, &by),
-            ByHand::ClearIncident => self.clear_incident(by),
+            CommandKind::ClearIncident => self.clear_incident(by),
         }
     }
 
@@ -82,7 +88,7 @@ impl Deciding<'_> {
         self.go(
             number,
             Cause::Override(by),
-            Why {
+            MoveContext {
                 transition,
                 signal: None,
             },

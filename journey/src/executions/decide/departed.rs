@@ -1,6 +1,6 @@
 //! Takes the `leaves` exit of a customer who has [left an audience quietly](crate::audience::Departure), without any actions.
 
-use super::Deciding;
+use super::DecisionBuilder;
 use crate::audience::{Departure, DepartureKind};
 use crate::event::EventKind;
 use crate::execution::{Execution, Status};
@@ -14,7 +14,7 @@ pub(super) struct QuietExit {
     is_redefined: bool,
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Marks the exit if the next event would be a move or an action.
     pub(super) fn check_departures(&mut self, next: &EventKind) {
         let acts = matches!(

@@ -1,6 +1,6 @@
 //! Rule 2: sets facts and variables from a signal.
 
-use super::Deciding;
+use super::DecisionBuilder;
 use crate::compiled::{Variable, VariableKind};
 use crate::early::{counted, facts_of};
 use crate::event::EventKind;
@@ -14,7 +14,7 @@ use crate::signal::Signal;
 use crate::time::Time;
 use crate::value::Value;
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     pub(super) fn take_facts(&mut self, signal: &Signal) {
         let compiled = self.compiled;
         for (path, value) in facts_of(signal, compiled.facts.paths.iter()) {

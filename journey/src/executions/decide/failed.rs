@@ -2,7 +2,7 @@
 //! execution, where they cause no move.
 
 use super::render::status_path;
-use super::{Deciding, Refusal};
+use super::{DecisionBuilder, Refusal};
 use crate::event::{ActionOutcome, By, EventKind};
 use crate::execution::{Failed, Owed};
 use crate::limits;
@@ -11,7 +11,7 @@ use crate::value::Value;
 /// The actor of the retries and skips that the rules make themselves.
 pub(super) const SYSTEM: &str = "sojourn";
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Makes a failed action pending again, with a new series of attempts.
     pub(super) fn retry_action(
         &mut self,

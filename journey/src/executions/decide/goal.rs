@@ -1,6 +1,6 @@
 //! The journey's goal, and the goals of the experiments that an execution counts in.
 
-use super::Deciding;
+use super::DecisionBuilder;
 use crate::adoption::Milestone;
 use crate::compiled::Compiled;
 use crate::event::EventKind;
@@ -9,7 +9,7 @@ use crate::signal::Signal;
 use crate::split::{Target, counts_from};
 use crate::time::Time;
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Records what arriving in the current stage achieves. Goals are for reports, so they go by event time.
     pub(super) fn reach_goals(&mut self, signal: Option<&Signal>) {
         let Some(here) = self.stage() else { return };

@@ -4,7 +4,7 @@
 //! it alone. The caller fires it with [`super::Moment::replay`], before the customer's next signal or after their last one.
 
 use super::render::status_path;
-use super::{AttemptResult, Deciding};
+use super::{AttemptResult, DecisionBuilder};
 use crate::compiled::Transition;
 use crate::event::{ActionOutcome, EventKind};
 use crate::execution::Timer;
@@ -28,7 +28,7 @@ pub(super) struct Replay {
     pub releasing: bool,
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Decides from here on as if it were `time`, but no earlier than the start of the current visit.
     pub(super) fn rewind(&mut self, time: Time, replay: Replay) {
         self.replay = Some(replay);

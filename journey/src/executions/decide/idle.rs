@@ -5,7 +5,7 @@
 //! the signals that it receives, and those that it has missed count as activity. A late message does less harm than one that
 //! tells an active customer that they have gone quiet.
 
-use super::Deciding;
+use super::DecisionBuilder;
 use crate::activity::{Activity, LastActive};
 use crate::compiled::{Compiled, Transition};
 use crate::execution::{Execution, Timer, TimerKind};
@@ -17,7 +17,7 @@ use crate::signal::Signal;
 use crate::time::{Span, Time};
 use std::sync::Arc;
 
-impl<'a> Deciding<'a> {
+impl<'a> DecisionBuilder<'a> {
     /// The current stage's `idle` transitions that can still be taken in this visit.
     fn idle_transitions(&self) -> Vec<&'a Transition> {
         let all = self.stage().into_iter().flat_map(|s| &s.transitions);

@@ -1,6 +1,6 @@
 //! Incidents: problems that need a person's attention. An incident ends when its cause is gone, or is cleared manually.
 
-use super::{Deciding, Refusal};
+use super::{DecisionBuilder, Refusal};
 use crate::event::{By, EventKind};
 use crate::execution::{Incident, Owed};
 use crate::feature::Feature;
@@ -43,7 +43,7 @@ impl Cause<'_> {
     }
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Records an incident, unless it repeats the unresolved one.
     pub(crate) fn incident(&mut self, place: impl ToString, message: String) {
         let (place, open) = (place.to_string(), self.state.incident.as_ref());

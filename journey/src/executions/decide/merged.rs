@@ -3,7 +3,7 @@
 mod progress;
 
 use super::facts::fit;
-use super::{Deciding, Moment};
+use super::{DecisionBuilder, Moment};
 use crate::activity::Activity;
 use crate::address::is_blank;
 use crate::adoption::Milestone;
@@ -46,7 +46,8 @@ impl Merging<'_> {
     /// Ends an execution. No `leave` actions run, and its awaited tasks are cancelled. If there is a survivor, that one
     /// credits its assignments.
     pub(crate) fn end(&self, state: &Execution, has_survivor: bool) -> Vec<Event> {
-        let mut deciding = Deciding::new(self.compiled, self.customer, state.clone(), self.moment);
+        let mut deciding =
+            DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
         // Imported history ends a run at the row's time, unless the run started later. Its tasks are cancelled in the present.
         if deciding.is_before_start() || !deciding.has(Feature::Corrections) {
             deciding.at = self.moment.at;
@@ -65,7 +66,8 @@ impl Merging<'_> {
 
     /// Lets an execution inherit from those that end, and then try its conditions on the merged customer.
     pub(crate) fn survive(&self, state: &Execution, others: &[Predecessor<'_>]) -> Vec<Event> {
-        let mut deciding = Deciding::new(self.compiled, self.customer, state.clone(), self.moment);
+        let mut deciding =
+            DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
         let mut rivals = Vec::new();
         for other in others {
             let version = self
@@ -97,7 +99,7 @@ impl Merging<'_> {
     }
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     fn inherit(
         &mut self,
         other: &Predecessor<'_>,

@@ -6,7 +6,7 @@ mod progress;
 mod timers;
 
 use super::facts::{expected, fit};
-use super::{Command, Deciding, Moment, Refusal};
+use super::{Command, DecisionBuilder, Moment, Refusal};
 use crate::customer::Customer;
 use crate::event::{By, Event, EventKind};
 use crate::execution::Execution;
@@ -32,7 +32,7 @@ pub fn migrate(
     filled: &Filled,
     moment: Moment,
 ) -> Result<Vec<Event>, Refusal> {
-    let mut deciding = Deciding::new(versions.new, customer, state.clone(), moment);
+    let mut deciding = DecisionBuilder::new(versions.new, customer, state.clone(), moment);
     let by = deciding.accept(command)?;
     deciding.change_version(versions, state, filled, by)?;
     deciding.go_on();
@@ -47,7 +47,7 @@ pub(crate) fn rehearse(
     filled: &Filled,
     moment: Moment,
 ) -> Result<(Vec<TimerChange>, Vec<Event>), Refusal> {
-    let mut deciding = Deciding::new(versions.new, customer, state.clone(), moment);
+    let mut deciding = DecisionBuilder::new(versions.new, customer, state.clone(), moment);
     let by = By {
         actor: String::new(),
         reason: String::new(),
@@ -64,7 +64,7 @@ pub(crate) fn rehearse(
     Ok((timers, deciding.finish()))
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Puts the execution on the new version, without trying its transitions. `before` is the state before the decision.
     fn change_version(
         &mut self,

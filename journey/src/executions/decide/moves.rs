@@ -1,6 +1,6 @@
 //! Moves between stages, arms the new visit's timers, and follows automatic transitions.
 
-use super::{Broken, Deciding};
+use super::{DecisionBuilder, EvaluationFailed};
 use crate::compiled::{Transition, Trigger};
 use crate::event::{By, Cause, EventKind};
 use crate::execution::{Status, Timer, TimerKind};
@@ -18,7 +18,7 @@ use crate::wait::Wait;
 
 /// The transition and signal behind a move, if any.
 #[derive(Clone, Copy)]
-pub(crate) struct Why<'a> {
+pub(crate) struct MoveContext<'a> {
     /// The transition whose values are kept and whose actions run.
     pub transition: Option<&'a Transition>,
     /// The signal that its expressions see.
@@ -30,7 +30,7 @@ pub(crate) fn stalled_place(stage: &str) -> String {
     Part::StalledAfter.of(stage).to_string()
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Takes a transition: moves, or only acts if it has no `to`.
     pub(super) fn take(&mut self, transition: &Transition, cause: Cause, signal: Option<&Signal>) {
         let Some(to) = transition.to else {
@@ -41,7 +41,7 @@ impl Deciding<'_> {
             return;
         };
         let transition = Some(transition);
-        self.go(to, cause, Why { transition, signal });
+        self.go(to, cause, MoveContext { transition, signal });
     }
 
     fn act(&mut self, transition: &Transition, signal: Option<&Signal>) {
@@ -53,7 +53,7 @@ impl Deciding<'_> {
 
     /// Performs a move in this order: `leave` actions, the transition's actions, the new visit, `on_move`, timers, `enter`
     /// actions.
-    pub(super) fn go(&mut self, to: usize, cause: Cause, why: Why<'_>) {
+    pub(super) fn go(&mut self, to: usize, cause: Cause, why: MoveContext<'_>) {
         let compiled = self.compiled;
         let Some(stage) = compiled.stages.get(to) else {
             return;
@@ -145,7 +145,7 @@ impl Deciding<'_> {
         self.try_conditions();
     }
 
-    /// Like [`Deciding::go_on`], but also while signals or timers are waiting for their turn.
+    /// Like [`DecisionBuilder::go_on`], but also while signals or timers are waiting for their turn.
     pub(super) fn try_conditions(&mut self) {
         self.take_wake();
         self.take_customer();
@@ -196,7 +196,7 @@ impl Deciding<'_> {
                     self.incident(&transition.place, message);
                     break;
                 }
-                Ok(None) | Err(Broken) => break,
+                Ok(None) | Err(EvaluationFailed) => break,
             }
         }
         self.unsettled = false;
@@ -208,7 +208,7 @@ impl Deciding<'_> {
         place: &str,
         wait: &Wait,
         from: Time,
-    ) -> Result<Option<Time>, Broken> {
+    ) -> Result<Option<Time>, EvaluationFailed> {
         let due = wait.due(from, &self.compiled.base, &self.scope(None));
         self.due_or_incident(place, &wait.source, due)
     }
@@ -218,7 +218,7 @@ impl Deciding<'_> {
         place: &str,
         source: &str,
         due: Result<Time, Miss>,
-    ) -> Result<Option<Time>, Broken> {
+    ) -> Result<Option<Time>, EvaluationFailed> {
         match due {
             Ok(due) => {
                 self.computed(place, source);
@@ -227,7 +227,7 @@ impl Deciding<'_> {
             Err(Miss::Unknown(_)) => Ok(None),
             Err(Miss::Error(error)) => {
                 self.incident(place, uncomputable(source, &error));
-                Err(Broken)
+                Err(EvaluationFailed)
             }
         }
     }
@@ -498,7 +498,7 @@ impl Deciding<'_> {
     }
 }
 
-impl<'a> Deciding<'a> {
+impl<'a> DecisionBuilder<'a> {
     /// Whether the conditions must be tried although nothing has changed. Earlier releases may have missed one that came true.
     pub(super) fn is_left_behind(&self) -> bool {
         let (base, scope) = (&self.compiled.base, self.scope(None));
@@ -507,7 +507,7 @@ impl<'a> Deciding<'a> {
     }
 
     /// The current stage's first transition whose condition is true, and whose trigger is absent or already satisfied.
-    fn open_condition(&mut self) -> Result<Option<&'a Transition>, Broken> {
+    fn open_condition(&mut self) -> Result<Option<&'a Transition>, EvaluationFailed> {
         let compiled = self.compiled;
         let Some(number) = compiled.by_name.get(&self.state.visit.stage) else {
             return Ok(None);

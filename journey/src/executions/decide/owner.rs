@@ -1,6 +1,6 @@
 //! Keeps an execution's owner informed: runs `on_move`, and assigns their tasks.
 
-use super::Deciding;
+use super::DecisionBuilder;
 use super::unrendered::by_system;
 use crate::action_kind::Destination;
 use crate::compiled::{Action, Body};
@@ -19,7 +19,7 @@ pub(super) fn describes_move(action: &Action) -> bool {
     action.is_on_move() && (has_template || expressions.any(|e| e.uses("execution")))
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Call this right after the event of a move.
     pub(super) fn announce_move(&mut self, from: &str, signal: Option<&Signal>) {
         let compiled = self.compiled;

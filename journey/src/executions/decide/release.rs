@@ -1,7 +1,7 @@
 //! After a hold ends, the signals and timers that waited are taken one at a time, in the order in which they arrived.
 
 use super::history::Replay;
-use super::{Deciding, Moment};
+use super::{DecisionBuilder, Moment};
 use crate::compiled::Compiled;
 use crate::customer::Customer;
 use crate::event::EventKind;
@@ -16,7 +16,7 @@ pub fn after_backlog(
     customer: &Customer,
     now: Time,
 ) -> Execution {
-    let mut deciding = Deciding::new(compiled, customer, state.clone(), Moment::now(now));
+    let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), Moment::now(now));
     for _ in 0..state.waiting.len() + state.timers.len() {
         if !owes_release(&deciding.state) {
             break;
@@ -27,7 +27,7 @@ pub fn after_backlog(
     deciding.state
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Takes the first waiting signal or timer. Once nothing waits, conditions are tried.
     pub(super) fn release(&mut self) {
         if self.is_still() {

@@ -1,6 +1,6 @@
 //! Arms and fires the timers of reminders, and runs one round of a repeat or reminder.
 
-use super::Deciding;
+use super::DecisionBuilder;
 use crate::compiled::Action;
 use crate::event::EventKind;
 use crate::execution::{Timer, TimerKind};
@@ -10,7 +10,7 @@ use crate::reason::uncomputable;
 use crate::reminder::{Reminder, Schedule};
 use crate::time::Time;
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Points every reminder of the stage at its next round.
     pub(super) fn arm_reminders(&mut self) {
         for reminder in self.stage().map_or(&[][..], |stage| &stage.reminders) {

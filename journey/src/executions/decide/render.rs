@@ -1,6 +1,6 @@
 //! Renders actions when they are decided, so that every attempt sends the same bytes and needs no definition.
 
-use super::Deciding;
+use super::DecisionBuilder;
 use super::incident::NOT_OWED;
 use crate::action_kind::Destination;
 use crate::compiled::{Action, Body, FactPath};
@@ -62,7 +62,7 @@ enum NotOwed {
     Full(String),
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Creates each action in a list, or records why it could not be created. The events must be consecutive, because that is
     /// how [`crate::owed::ready`] recognises a list.
     pub(super) fn owe(&mut self, actions: &[Action], signal: Option<&Signal>) {

@@ -1,7 +1,7 @@
 //! Repairs an execution that was decided by a clock that was ahead. Waits that began in the future begin again now, and
 //! waits for a date keep that date. Nothing moves and no action is created, so a hold makes no difference.
 
-use super::{Deciding, Moment};
+use super::{DecisionBuilder, Moment};
 use crate::compiled::{Compiled, Deadline, Trigger};
 use crate::customer::Customer;
 use crate::event::{Event, EventKind};
@@ -19,7 +19,7 @@ pub fn repair_time(
     customer: &Customer,
     now: Time,
 ) -> Option<(Vec<Event>, Execution)> {
-    let mut deciding = Deciding::new(compiled, customer, state.clone(), Moment::now(now));
+    let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), Moment::now(now));
     let mut patterns = rewound_patterns(state, now);
     let mut moved = Vec::new();
     for timer in state.timers.iter().filter(|t| t.replay_at.is_none()) {
@@ -60,7 +60,7 @@ fn rewound_patterns(state: &Execution, now: Time) -> Patterns {
     patterns
 }
 
-impl<'a> Deciding<'a> {
+impl<'a> DecisionBuilder<'a> {
     /// Keeps the deadlines that were read from a field and fired early from firing again, unless their dates change.
     fn pin_fired_deadlines(&self, patterns: &mut Patterns) {
         let (state, began) = (&self.state, self.state.visit.began.at);

@@ -1,7 +1,7 @@
 //! Sets aside an execution whose rules keep panicking. It is put on hold like any other, so its signals, timers and
 //! messages wait until a person resumes it. Nothing here evaluates an expression.
 
-use super::{Deciding, Gate, Input, Moment};
+use super::{DecisionBuilder, Gate, Input, Moment};
 use crate::compiled::Compiled;
 use crate::customer::Customer;
 use crate::event::{ActionOutcome, Event, EventKind};
@@ -22,7 +22,7 @@ pub fn set_aside(
     undecided: Option<Input<'_>>,
     moment: Moment,
 ) -> (Vec<Event>, Execution) {
-    let mut deciding = Deciding::new(compiled, customer, state.clone(), moment);
+    let mut deciding = DecisionBuilder::new(compiled, customer, state.clone(), moment);
     deciding.incident(Part::Whole.of(&*state.visit.stage), PANICKED.to_owned());
     if state.status == Status::Active {
         deciding.emit(EventKind::Held {
@@ -36,7 +36,7 @@ pub fn set_aside(
     (deciding.events, deciding.state)
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     fn keep_undecided(&mut self, input: &Input<'_>) {
         match *input {
             Input::Signal(signal) if !self.state.is_ended() => {

@@ -1,6 +1,6 @@
 //! Processes a signal: sets facts, then tries exit rules, the transitions that name it, and automatic moves.
 
-use super::{Broken, Deciding, Gate};
+use super::{DecisionBuilder, EvaluationFailed, Gate};
 use crate::compiled::{Compiled, Exit, Reentry, Transition, Trigger};
 use crate::event::{Cause, EventKind};
 use crate::execution::{Status, TimerKind};
@@ -19,7 +19,7 @@ enum Match {
     Opens(Vec<EventKind>),
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     pub(super) fn signal(&mut self, signal: &Signal) {
         if self.state.is_ended() {
             return;
@@ -163,11 +163,11 @@ impl Deciding<'_> {
     }
 
     /// Applies rules 3 to 5. Returns whether the signal triggered a move or an exit.
-    fn react(&mut self, signal: &Signal) -> Result<bool, Broken> {
+    fn react(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let moved = match self.exits(signal) {
             Ok(true) => return Ok(true),
             Ok(false) => self.transitions(signal),
-            Err(Broken) => Err(Broken),
+            Err(EvaluationFailed) => Err(EvaluationFailed),
         };
         // Activity counts even if another rule could not be computed, and before any condition is tried.
         if !matches!(moved, Ok(true)) {
@@ -181,7 +181,7 @@ impl Deciding<'_> {
     }
 
     /// Rule 3: tries the exit rules that name the signal and, if any value has changed, those without `on`.
-    fn exits(&mut self, signal: &Signal) -> Result<bool, Broken> {
+    fn exits(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let all = self.changed || self.customer_new;
         self.first_exit(Some(signal), |exit| {
             if exit.on.is_empty() {
@@ -193,7 +193,10 @@ impl Deciding<'_> {
     }
 
     /// Rule 3, for the rules that name no signal.
-    pub(super) fn unnamed_exits(&mut self, signal: Option<&Signal>) -> Result<bool, Broken> {
+    pub(super) fn unnamed_exits(
+        &mut self,
+        signal: Option<&Signal>,
+    ) -> Result<bool, EvaluationFailed> {
         self.first_exit(signal, |exit| exit.on.is_empty())
     }
 
@@ -201,7 +204,7 @@ impl Deciding<'_> {
         &mut self,
         signal: Option<&Signal>,
         tried: impl Fn(&Exit) -> bool,
-    ) -> Result<bool, Broken> {
+    ) -> Result<bool, EvaluationFailed> {
         let compiled = self.compiled;
         for exit in compiled.exit.iter().filter(|e| tried(e)) {
             let tests = [exit.where_.as_ref(), exit.when.as_ref()];
@@ -217,7 +220,7 @@ impl Deciding<'_> {
     /// Rule 4: takes the first transition that fires. The progress of other patterns is recorded only if the visit continues.
     /// A transition with `on` and without `to` pre-empts only the other `on` transitions: `all`, `sequence` and `absent`
     /// still count the signal, or they would wait for it in vain.
-    fn transitions(&mut self, signal: &Signal) -> Result<bool, Broken> {
+    fn transitions(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let Some(stage) = self.stage() else {
             return Ok(false);
         };
@@ -248,9 +251,9 @@ impl Deciding<'_> {
                     }
                     handled |= per_signal;
                 }
-                Err(Broken) => {
+                Err(EvaluationFailed) => {
                     seen.into_iter().for_each(|e| self.emit(e));
-                    return Err(Broken);
+                    return Err(EvaluationFailed);
                 }
             }
         }
@@ -265,7 +268,11 @@ impl Deciding<'_> {
         }
     }
 
-    fn matches(&mut self, transition: &Transition, signal: &Signal) -> Result<Match, Broken> {
+    fn matches(
+        &mut self,
+        transition: &Transition,
+        signal: &Signal,
+    ) -> Result<Match, EvaluationFailed> {
         let place = &transition.place;
         let where_ = transition.where_.as_ref();
         match &transition.trigger {
@@ -392,7 +399,7 @@ impl Deciding<'_> {
         signal: &Signal,
         step: Option<usize>,
         open: usize,
-    ) -> Result<Match, Broken> {
+    ) -> Result<Match, EvaluationFailed> {
         let place = &transition.place;
         let events: Vec<EventKind> = step
             .map(|s| EventKind::Seen {
@@ -418,7 +425,7 @@ impl Deciding<'_> {
         &mut self,
         place: &str,
         within: Option<&crate::wait::Wait>,
-    ) -> Result<Option<Match>, Broken> {
+    ) -> Result<Option<Match>, EvaluationFailed> {
         let Some(within) = within else {
             return Ok(None);
         };

@@ -1,14 +1,14 @@
 //! Assigns the customer to a group of a split, and moves them to that group's stage.
 
-use super::Deciding;
-use super::moves::Why;
+use super::DecisionBuilder;
+use super::moves::MoveContext;
 use crate::draw::draw;
 use crate::event::{Cause, EventKind};
 use crate::feature::Feature;
 use crate::signal::Signal;
 use crate::split::{Assigned, Split};
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Leaves a split stage. Splits cannot form a loop, so the recursion through `go` ends.
     pub(super) fn pass_split(&mut self, split: &Split, signal: Option<&Signal>) {
         let (compiled, customer) = (self.compiled, self.customer);
@@ -45,6 +45,6 @@ impl Deciding<'_> {
             place: group.place.clone(),
         };
         let transition = None;
-        self.go(group.to, cause, Why { transition, signal });
+        self.go(group.to, cause, MoveContext { transition, signal });
     }
 }

@@ -1,7 +1,7 @@
 //! Claiming, completing and cancelling tasks.
 
 use super::render::{notes_path, status_path};
-use super::{AttemptResult, Deciding, Refusal};
+use super::{AttemptResult, DecisionBuilder, Refusal};
 use crate::action_kind::Destination;
 use crate::event::{By, EventKind};
 use crate::execution::Owed;
@@ -11,7 +11,7 @@ use crate::place::{Part, Place};
 use crate::task::{Task, cancellation};
 use crate::value::Value;
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Assigns or releases a task.
     pub(super) fn claim_task(&mut self, number: u64, to: &str, by: By) -> Result<(), Refusal> {
         let task = self.task(number)?;

@@ -1,7 +1,7 @@
 //! Fires timers. A timer is ignored if it belongs to an earlier visit, has been re-armed or is not due yet.
 
-use super::moves::Why;
-use super::{Broken, Deciding};
+use super::moves::MoveContext;
+use super::{DecisionBuilder, EvaluationFailed};
 use crate::compiled::{Repeat, Stage, Trigger};
 use crate::event::{Cause, EventKind};
 use crate::execution::{Status, Timer, TimerKind};
@@ -15,7 +15,7 @@ use crate::time::Time;
 use crate::wait::Wait;
 use crate::waiting::is_answered;
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     pub(super) fn timer(&mut self, visit: u32, place: &str, round: u32) {
         if self.state.is_ended() {
             return;
@@ -106,7 +106,7 @@ impl Deciding<'_> {
                 };
                 self.take(transition, cause, None);
             }
-            Ok(false) | Err(Broken) => match &transition.trigger {
+            Ok(false) | Err(EvaluationFailed) => match &transition.trigger {
                 Trigger::At(_) => self.mark(&timer.place, 0),
                 Trigger::After(wait) => self.mark_field(&timer.place, wait, 0),
                 Trigger::Absent {
@@ -195,7 +195,7 @@ impl Deciding<'_> {
                 Cause::Deadline {
                     place: place.to_owned(),
                 },
-                Why {
+                MoveContext {
                     transition: None,
                     signal: None,
                 },
@@ -218,7 +218,7 @@ impl Deciding<'_> {
                     Cause::Deadline {
                         place: place.to_owned(),
                     },
-                    Why {
+                    MoveContext {
                         transition: None,
                         signal: None,
                     },

@@ -3,7 +3,7 @@
 use super::failed::SYSTEM;
 use super::incident::NOT_OWED;
 use super::owner::describes_move;
-use super::{Deciding, Refusal};
+use super::{DecisionBuilder, Refusal};
 use crate::action_kind::Destination;
 use crate::compiled::Action;
 use crate::contact::message::action_at;
@@ -36,7 +36,7 @@ pub(super) fn by_system(reason: &str) -> By {
     }
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Raises an incident about an action, and keeps what a retry needs.
     pub(super) fn keep_unrendered(
         &mut self,

@@ -1,11 +1,11 @@
 //! Keeps the timers of visits that began before the cluster adopted the current [`Rules`].
 
-use super::Deciding;
+use super::DecisionBuilder;
 use crate::expr::{Base, Miss};
 use crate::reading::Rules;
 use crate::time::Time;
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Recomputes a due time with the rules under which its visit began. A date that only the current rules can read is
     /// taken if it is still ahead. A past one remains an error, because it would fire at once.
     pub(super) fn due_again(

@@ -1,12 +1,12 @@
 //! Moves pending timers when the time zone that they read from data arrives or changes.
 
-use super::Deciding;
+use super::DecisionBuilder;
 use crate::execution::{Timer, TimerKind};
 use crate::feature::Feature;
 use crate::migration::pins;
 use crate::time::Time;
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     pub(super) fn follow_zones(&mut self) {
         if !self.compiled.features.contains(&Feature::LocalWaits) {
             return;

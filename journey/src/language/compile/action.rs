@@ -5,7 +5,7 @@ use crate::action_kind::{ActionKind, Destination};
 use crate::compiled::{Action, Body};
 use crate::contact::message::MessageOptions;
 use crate::definition::{self, EndpointBody, Location, Prose};
-use crate::document::{Kind, Node};
+use crate::document::{Node, NodeKind};
 use crate::endpoint::OPERATION;
 use crate::feature::Feature;
 use crate::place::{Item, Place};
@@ -67,7 +67,7 @@ impl Builder<'_> {
             _ if exists && definition.is_none_or(|d| d.operations.is_empty()) => format!(
                 "the endpoint `{to}` has no operations; define them with `sojourn endpoint put {to} --file FILE`"
             ),
-            (Kind::Text(name), Body::Map(mut inputs)) if definition::is_slug(name) => {
+            (NodeKind::Text(name), Body::Map(mut inputs)) if definition::is_slug(name) => {
                 let name = Body::Plain(Value::String(name.clone()));
                 if inputs.insert(OPERATION.to_owned(), name).is_none() {
                     return Some(Body::Map(inputs));
@@ -86,7 +86,7 @@ impl Builder<'_> {
     fn action(&mut self, place: String, action: &definition::Action) -> Option<Action> {
         let kind = action.kind;
         let entries = match &action.body.node.kind {
-            Kind::Map(entries) => {
+            NodeKind::Map(entries) => {
                 let mut seen = BTreeMap::new();
                 for (key, node) in entries {
                     let at = below(&action.body.place, &key.name, node);
@@ -102,7 +102,7 @@ impl Builder<'_> {
                 }
                 seen
             }
-            Kind::Null => BTreeMap::new(),
+            NodeKind::Null => BTreeMap::new(),
             // `log: "a text"`: the whole body is one value
             _ if kind.has_body_key() => {
                 self.problems.error_with_help(
@@ -158,7 +158,7 @@ impl Builder<'_> {
         if kind.goes_to(Destination::Relay)
             && let Some((
                 Node {
-                    kind: Kind::Text(name),
+                    kind: NodeKind::Text(name),
                     ..
                 },
                 at,
@@ -262,9 +262,9 @@ impl Builder<'_> {
     /// The name under which the result becomes a fact; `true` takes the endpoint's or the kind's.
     fn awaited(&mut self, kind: ActionKind, node: &Node, at: &Location) -> Option<Option<String>> {
         match &node.kind {
-            Kind::Bool(false) | Kind::Null => Some(None),
-            Kind::Bool(true) => Some(Some(kind.word().to_owned())),
-            Kind::Text(name) if definition::is_slug(name) => Some(Some(name.clone())),
+            NodeKind::Bool(false) | NodeKind::Null => Some(None),
+            NodeKind::Bool(true) => Some(Some(kind.word().to_owned())),
+            NodeKind::Text(name) if definition::is_slug(name) => Some(Some(name.clone())),
             _ => {
                 self.problems.error(at, "`await` takes true, or the name under which the result becomes the fact `action.<name>.status`");
                 None
@@ -274,8 +274,8 @@ impl Builder<'_> {
 
     fn text(&mut self, node: &Node, at: &Location, what: &str) -> Option<Template> {
         let text = match &node.kind {
-            Kind::Text(text) => text.clone(),
-            Kind::Int(_) | Kind::Double(_) | Kind::Bool(_) => {
+            NodeKind::Text(text) => text.clone(),
+            NodeKind::Int(_) | NodeKind::Double(_) | NodeKind::Bool(_) => {
                 node.plain.clone().unwrap_or_default()
             }
             _ => {
@@ -295,18 +295,18 @@ impl Builder<'_> {
     fn body(&mut self, body: &EndpointBody) -> Option<Body> {
         let plain = |value| Some(Body::Plain(value));
         match &body.node.kind {
-            Kind::Null => plain(Value::Null),
-            Kind::Bool(b) => plain(Value::Bool(*b)),
-            Kind::Int(i) => plain(Value::Int(*i)),
-            Kind::Double(d) => plain(Value::Double(*d)),
-            Kind::TooLarge => {
+            NodeKind::Null => plain(Value::Null),
+            NodeKind::Bool(b) => plain(Value::Bool(*b)),
+            NodeKind::Int(i) => plain(Value::Int(*i)),
+            NodeKind::Double(d) => plain(Value::Double(*d)),
+            NodeKind::TooLarge => {
                 self.problems.error(
                     &body.place,
                     "the whole number does not fit in 64 bits; put it in quotes",
                 );
                 None
             }
-            Kind::Text(text) => {
+            NodeKind::Text(text) => {
                 let template = self.template(&Prose {
                     text: text.clone(),
                     place: body.place.clone(),
@@ -317,7 +317,7 @@ impl Builder<'_> {
                     Body::Text(template)
                 })
             }
-            Kind::List(list) => {
+            NodeKind::List(list) => {
                 let bodies: Vec<_> = list
                     .iter()
                     .enumerate()
@@ -331,7 +331,7 @@ impl Builder<'_> {
                     .collect();
                 bodies.into_iter().collect::<Option<_>>().map(Body::List)
             }
-            Kind::Map(entries) => {
+            NodeKind::Map(entries) => {
                 let mut map = BTreeMap::new();
                 let mut whole = true;
                 for (key, node) in entries {

@@ -5,7 +5,7 @@ use crate::compiled::{Compiled, Trigger};
 use crate::definition::{self, Several, SignalType};
 use crate::feature::Feature;
 use crate::problem::Code;
-use crate::wait::Kind;
+use crate::wait::WaitKind;
 
 impl Builder<'_> {
     pub(super) fn idle(
@@ -38,9 +38,9 @@ impl Builder<'_> {
         };
         let period = self.wait(written)?;
         let is_duration = match &period.kind {
-            Kind::Exact(span) | Kind::Business { span, .. } => span.0 > 0,
-            Kind::Calendar { span, .. } => !span.is_zero(),
-            Kind::Point(_) | Kind::Date { .. } | Kind::Field { .. } => false,
+            WaitKind::Exact(span) | WaitKind::Business { span, .. } => span.0 > 0,
+            WaitKind::Calendar { span, .. } => !span.is_zero(),
+            WaitKind::Point(_) | WaitKind::Date { .. } | WaitKind::Field { .. } => false,
         };
         if !is_duration {
             self.problems.error_with_help(

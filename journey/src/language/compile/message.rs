@@ -4,7 +4,7 @@ use super::Builder;
 use crate::action_kind::{ActionKind, Destination};
 use crate::contact::message::MessageOptions;
 use crate::definition::Location;
-use crate::document::{Kind, Node};
+use crate::document::{Node, NodeKind};
 use crate::feature::Feature;
 use crate::place::{Part, Place};
 use std::collections::BTreeMap;
@@ -23,7 +23,7 @@ impl Builder<'_> {
         let mut flag = |key: &str| {
             let (node, at) = entries.get(key)?;
             match node.kind {
-                Kind::Bool(value) => return Some(value),
+                NodeKind::Bool(value) => return Some(value),
                 // A call passes any key on to its worker, which may give it a meaning of its own.
                 _ if kind.goes_to(Destination::Worker) => {}
                 _ => self.problems.warning(

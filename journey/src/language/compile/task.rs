@@ -2,7 +2,7 @@
 
 use super::{Builder, MAX_LISTED};
 use crate::definition::Location;
-use crate::document::{Kind, Node};
+use crate::document::{Node, NodeKind};
 use crate::feature::Feature;
 use crate::task::{CANCEL_ON_LEAVE, OUTCOMES, comparable};
 use std::collections::{BTreeMap, BTreeSet};
@@ -11,7 +11,7 @@ impl Builder<'_> {
     /// Problems are warnings, because a task accepts any key and published journeys may use these as plain data.
     pub(super) fn task_options(&mut self, entries: &BTreeMap<&str, (&Node, Location)>) {
         if let Some((node, at)) = entries.get(CANCEL_ON_LEAVE) {
-            if matches!(node.kind, Kind::Bool(_)) {
+            if matches!(node.kind, NodeKind::Bool(_)) {
                 self.features.insert(Feature::TaskOutcomes);
             } else {
                 self.problems.warning(
@@ -28,16 +28,18 @@ impl Builder<'_> {
             return;
         };
         let text = |node: &Node| match &node.kind {
-            Kind::Text(text) => Some(comparable(text)),
-            Kind::Bool(_) | Kind::Int(_) | Kind::Double(_) => node.plain.as_deref().map(comparable),
+            NodeKind::Text(text) => Some(comparable(text)),
+            NodeKind::Bool(_) | NodeKind::Int(_) | NodeKind::Double(_) => {
+                node.plain.as_deref().map(comparable)
+            }
             _ => None,
         };
         let outcomes: Option<Vec<String>> = match &node.kind {
-            Kind::List(list) if (1..=MAX_LISTED).contains(&list.len()) => {
+            NodeKind::List(list) if (1..=MAX_LISTED).contains(&list.len()) => {
                 list.iter().map(text).collect()
             }
             // A list from data, as in "{{ vars.choices | json }}".
-            Kind::Text(text) if text.contains("{{") && text.contains("json") => return,
+            NodeKind::Text(text) if text.contains("{{") && text.contains("json") => return,
             _ => None,
         };
         let Some(outcomes) = outcomes else {

@@ -5,7 +5,7 @@ use crate::action_kind::{ActionKind, Destination};
 use crate::contact::message::{MessageOptions, has_preferences_link, subscribe_topics};
 use crate::contact::topic::check_name;
 use crate::definition::{Location, Slug};
-use crate::document::{Kind, Node};
+use crate::document::{Node, NodeKind};
 use crate::feature::Feature;
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ impl Builder<'_> {
         options: &mut MessageOptions,
     ) {
         let text = |key: &str| match &entries.get(key)?.0.kind {
-            Kind::Text(text) => Some(text.clone()),
+            NodeKind::Text(text) => Some(text.clone()),
             _ => None,
         };
         let is_email = kind.goes_to(Destination::Relay);

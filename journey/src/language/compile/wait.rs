@@ -5,7 +5,7 @@ use crate::definition::{Calendar, Condition, Count, Location, Prose, Span, Trans
 use crate::expr::Expression;
 use crate::feature::Feature;
 use crate::reading;
-use crate::wait::{self, DateOptions, Kind, Local, Open, Wait};
+use crate::wait::{self, BusinessHours, DateOptions, Local, Wait, WaitKind};
 use jiff::civil;
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ impl Builder<'_> {
                 }
                 Some(Wait {
                     source: text.text.clone(),
-                    kind: Kind::Exact(kind),
+                    kind: WaitKind::Exact(kind),
                     local: Local::default(),
                 })
             }
@@ -57,8 +57,8 @@ impl Builder<'_> {
     pub(super) fn rhythm(&mut self, span: &Span) -> Option<Wait> {
         let wait = self.wait(span)?;
         let refused = match wait.kind {
-            Kind::Exact(span) if span.0 <= 0 => "the interval must be at least a second",
-            Kind::Point(_) | Kind::Date { .. } | Kind::Field { .. } => {
+            WaitKind::Exact(span) if span.0 <= 0 => "the interval must be at least a second",
+            WaitKind::Point(_) | WaitKind::Date { .. } | WaitKind::Field { .. } => {
                 "a point in time cannot be an interval; expected a duration"
             }
             _ => return Some(wait),
@@ -148,7 +148,7 @@ impl Builder<'_> {
         weekdays
     }
 
-    fn calendar(&mut self, c: &Calendar, local: &Local) -> Option<Kind> {
+    fn calendar(&mut self, c: &Calendar, local: &Local) -> Option<WaitKind> {
         let zone = self.fixed_zone(c.zone.as_ref());
         let at = self.read(c.at.as_ref(), clock);
         let spans = [&c.days, &c.weeks, &c.months, &c.years]
@@ -196,13 +196,13 @@ impl Builder<'_> {
                         "write a local time, such as `2026-12-24T18:00`",
                     );
                 }
-                return Some(Kind::Point(time));
+                return Some(WaitKind::Point(time));
             }
             let local: civil::DateTime = self.read(Some(date), date_of)?;
             let local = at.map_or(local, |at| local.date().to_datetime(at));
             let point = self.point(local, &zone, &c.place)?;
             return Some(if is_local {
-                Kind::Date { time: local, zone }
+                WaitKind::Date { time: local, zone }
             } else {
                 point
             });
@@ -212,7 +212,7 @@ impl Builder<'_> {
                 Some(offset) => self.exact(offset)?,
                 None => crate::time::Span(0),
             };
-            return Some(Kind::Field {
+            return Some(WaitKind::Field {
                 field: self.time(field)?,
                 offset,
                 at,
@@ -228,7 +228,7 @@ impl Builder<'_> {
                 );
                 return None;
             }
-            return Some(Kind::Business {
+            return Some(WaitKind::Business {
                 span,
                 open: self.open(c, zone)?,
             });
@@ -240,7 +240,7 @@ impl Builder<'_> {
             .and_then(|s| s.try_months(number(&c.months)))
             .and_then(|s| s.try_years(number(&c.years)));
         match span {
-            Ok(span) => Some(Kind::Calendar { span, at, zone }),
+            Ok(span) => Some(WaitKind::Calendar { span, at, zone }),
             Err(_) => {
                 self.problems.error(
                     &c.place,
@@ -256,9 +256,9 @@ impl Builder<'_> {
         local: civil::DateTime,
         zone: &jiff::tz::TimeZone,
         place: &Location,
-    ) -> Option<Kind> {
+    ) -> Option<WaitKind> {
         match wait::instant(local, zone) {
-            Ok(time) => Some(Kind::Point(time)),
+            Ok(time) => Some(WaitKind::Point(time)),
             Err(_) => {
                 self.problems
                     .error(place, "the date is out of range (years -9999 to 9999)");
@@ -267,7 +267,7 @@ impl Builder<'_> {
         }
     }
 
-    fn open(&mut self, c: &Calendar, zone: jiff::tz::TimeZone) -> Option<Open> {
+    fn open(&mut self, c: &Calendar, zone: jiff::tz::TimeZone) -> Option<BusinessHours> {
         let hours = self.read(c.hours.as_ref(), open_hours);
         let (from, to) = hours.unwrap_or((civil::time(9, 0, 0, 0), civil::time(17, 0, 0, 0)));
         let weekdays = match &c.weekdays {
@@ -285,7 +285,7 @@ impl Builder<'_> {
         for day in super::listed(c.holidays.as_ref()) {
             holidays.extend(self.read(Some(day), date_of::<civil::Date>));
         }
-        Some(Open {
+        Some(BusinessHours {
             from,
             to,
             weekdays,

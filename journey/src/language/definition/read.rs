@@ -1,6 +1,6 @@
 //! Reads a document tree into typed values, collecting every problem instead of stopping at the first.
 
-use crate::document::{Key, Kind, Node};
+use crate::document::{Key, Node, NodeKind};
 use crate::problem::{Code, Problem, Severity, nearest, short};
 
 /// The maximum number of errors, and of warnings, reported for one document.
@@ -148,7 +148,7 @@ pub(crate) trait Read: Sized {
 
 impl<T: Read> Read for Option<T> {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
-        if matches!(node.kind, Kind::Null) {
+        if matches!(node.kind, NodeKind::Null) {
             return Some(None);
         }
         // The error has been reported, so treat the key as absent and keep looking for other problems.
@@ -162,7 +162,7 @@ impl<T: Read> Read for Option<T> {
 
 impl<T: Read> Read for Vec<T> {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
-        let Kind::List(list) = &node.kind else {
+        let NodeKind::List(list) = &node.kind else {
             problems.error_with_help(
                 &Location::of(node, path),
                 format!("expected a list, found {}", node.describe()),
@@ -196,7 +196,7 @@ impl<'n> Map<'n> {
         keys: &'static [&'static str],
         problems: &mut Problems,
     ) -> Option<Map<'n>> {
-        let Kind::Map(entries) = &node.kind else {
+        let NodeKind::Map(entries) = &node.kind else {
             problems.error_with_help(
                 &Location::of(node, path),
                 format!("expected {what}, found {}", node.describe()),

@@ -3,7 +3,7 @@
 use super::Calendar;
 use super::read::{Location, Problems, Read, below, key_place, repeated};
 use crate::action_kind::{ActionKind, Destination};
-use crate::document::{Kind, Node};
+use crate::document::{Node, NodeKind};
 use crate::problem::short;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use std::borrow::Cow;
@@ -92,8 +92,8 @@ pub(crate) struct EndpointBody {
 /// The text of a scalar, with numbers and booleans as they are written. Reports anything else as not what is `wanted`.
 fn scalar(node: &Node, path: &str, wanted: &str, problems: &mut Problems) -> Option<Prose> {
     let text = match &node.kind {
-        Kind::Text(text) => Some(text.clone()),
-        Kind::Bool(_) | Kind::Int(_) | Kind::Double(_) => node.plain.clone(),
+        NodeKind::Text(text) => Some(text.clone()),
+        NodeKind::Bool(_) | NodeKind::Int(_) | NodeKind::Double(_) => node.plain.clone(),
         _ => None,
     };
     if text.is_none() {
@@ -167,10 +167,10 @@ impl Read for Condition {
 impl Read for Count {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
         match node.kind {
-            Kind::Int(n) if (1..=1_000_000).contains(&n) => {
+            NodeKind::Int(n) if (1..=1_000_000).contains(&n) => {
                 u32::try_from(n).ok().map(|number| Count { number })
             }
-            Kind::Int(n) => {
+            NodeKind::Int(n) => {
                 problems.error(
                     &Location::of(node, path),
                     format!("expected a whole number from 1 to 1000000, found {n}"),
@@ -187,7 +187,7 @@ impl Read for Count {
 
 impl Read for Span {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
-        if matches!(node.kind, Kind::Map(_)) {
+        if matches!(node.kind, NodeKind::Map(_)) {
             return Calendar::read(node, path, problems).map(|c| Span::Calendar(Box::new(c)));
         }
         let wanted = "a duration like `90s` or `3d`, or a map";
@@ -206,7 +206,7 @@ impl Span {
 
 impl<T: Read> Read for Several<T> {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
-        if let Kind::List(list) = &node.kind {
+        if let NodeKind::List(list) = &node.kind {
             if list.is_empty() {
                 problems.error(
                     &Location::of(node, path),
@@ -222,7 +222,7 @@ impl<T: Read> Read for Several<T> {
 impl<S: Read, F: Read> Read for Shorthand<S, F> {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
         match node.kind {
-            Kind::Map(_) => F::read(node, path, problems).map(Shorthand::Full),
+            NodeKind::Map(_) => F::read(node, path, problems).map(Shorthand::Full),
             _ => S::read(node, path, problems).map(Shorthand::Short),
         }
     }
@@ -230,7 +230,7 @@ impl<S: Read, F: Read> Read for Shorthand<S, F> {
 
 impl<T: Read> Read for Pairs<T> {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
-        let Kind::Map(entries) = &node.kind else {
+        let NodeKind::Map(entries) = &node.kind else {
             wrong(node, path, "a map of names", problems);
             return None;
         };
@@ -259,7 +259,7 @@ impl Read for Action {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
         let place = Location::of(node, path);
         let entries = match &node.kind {
-            Kind::Map(entries) => entries.as_slice(),
+            NodeKind::Map(entries) => entries.as_slice(),
             _ => &[],
         };
         let [(key, body)] = entries else {

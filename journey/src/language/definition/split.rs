@@ -1,7 +1,7 @@
 //! The scalar values of a split's groups.
 
 use super::read::{Location, Problems, Read};
-use crate::document::{Kind, Node};
+use crate::document::{Node, NodeKind};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use std::borrow::Cow;
 
@@ -14,8 +14,8 @@ pub(crate) struct Percent {
 impl Read for Percent {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
         let hundredths = match node.kind {
-            Kind::Int(percent) => percent as f64 * 100.0,
-            Kind::Double(percent) => percent * 100.0,
+            NodeKind::Int(percent) => percent as f64 * 100.0,
+            NodeKind::Double(percent) => percent * 100.0,
             _ => f64::NAN,
         };
         if (0.0..=10_000.0).contains(&hundredths) && (hundredths - hundredths.round()).abs() < 1e-6
@@ -48,7 +48,7 @@ impl JsonSchema for Percent {
 
 impl Read for bool {
     fn read(node: &Node, path: &str, problems: &mut Problems) -> Option<Self> {
-        if let Kind::Bool(value) = node.kind {
+        if let NodeKind::Bool(value) = node.kind {
             return Some(value);
         }
         let message = format!("expected true or false, found {}", node.describe());

@@ -1,6 +1,6 @@
 //! Converts a document to JSON, for programs that cannot read YAML.
 
-use super::{Kind, Node, read};
+use super::{Node, NodeKind, read};
 use serde_json::{Value, to_string};
 
 /// The largest whole number that every reader of JSON keeps exactly (RFC 8259, section 6).
@@ -16,16 +16,16 @@ pub fn to_json(text: &str) -> Option<String> {
 
 fn write(node: &Node, into: &mut String) -> Option<()> {
     match &node.kind {
-        Kind::Null => into.push_str("null"),
-        Kind::Bool(value) => scalar(node, Value::from(*value), into)?,
-        Kind::Int(value) if value.unsigned_abs() > EXACT => {
+        NodeKind::Null => into.push_str("null"),
+        NodeKind::Bool(value) => scalar(node, Value::from(*value), into)?,
+        NodeKind::Int(value) if value.unsigned_abs() > EXACT => {
             into.push_str(&to_string(&value.to_string()).ok()?)
         }
-        Kind::Int(value) => scalar(node, Value::from(*value), into)?,
-        Kind::Double(value) => scalar(node, Value::from(*value), into)?,
-        Kind::TooLarge => scalar(node, Value::Null, into)?,
-        Kind::Text(text) => into.push_str(&to_string(text).ok()?),
-        Kind::List(list) => {
+        NodeKind::Int(value) => scalar(node, Value::from(*value), into)?,
+        NodeKind::Double(value) => scalar(node, Value::from(*value), into)?,
+        NodeKind::TooLarge => scalar(node, Value::Null, into)?,
+        NodeKind::Text(text) => into.push_str(&to_string(text).ok()?),
+        NodeKind::List(list) => {
             into.push('[');
             for (n, item) in list.iter().enumerate() {
                 into.push_str(if n > 0 { "," } else { "" });
@@ -33,7 +33,7 @@ fn write(node: &Node, into: &mut String) -> Option<()> {
             }
             into.push(']');
         }
-        Kind::Map(map) => {
+        NodeKind::Map(map) => {
             into.push('{');
             for (n, (key, value)) in map.iter().enumerate() {
                 into.push_str(if n > 0 { "," } else { "" });

@@ -9,7 +9,7 @@ use super::{
     Auth, Definition, Encoding, Input, InputKind, MAX_OPERATIONS, OPERATION, Operation, Rules,
 };
 use crate::definition::is_slug;
-use crate::document::{self, Kind, Node};
+use crate::document::{self, Node, NodeKind};
 use crate::problem::short;
 use crate::value::Value;
 use serde::de::DeserializeOwned;
@@ -46,8 +46,8 @@ fn at(node: &Node, message: impl std::fmt::Display) -> String {
 
 fn entries(node: &Node) -> Result<Entries<'_>, String> {
     let map = match &node.kind {
-        Kind::Map(map) => map.as_slice(),
-        Kind::Null => &[],
+        NodeKind::Map(map) => map.as_slice(),
+        NodeKind::Null => &[],
         _ => {
             return Err(at(
                 node,
@@ -68,8 +68,8 @@ fn entries(node: &Node) -> Result<Entries<'_>, String> {
 
 fn text(node: &Node) -> Result<String, String> {
     match (&node.kind, &node.plain) {
-        (Kind::Text(text), _) | (_, Some(text)) => Ok(text.clone()),
-        (Kind::Map(_), _) => Err(at(
+        (NodeKind::Text(text), _) | (_, Some(text)) => Ok(text.clone()),
+        (NodeKind::Map(_), _) => Err(at(
             node,
             "expected text, found a map; text that starts with `{` needs quotes",
         )),
@@ -118,7 +118,7 @@ impl<'a> Fields<'a> {
     fn flag(&self, key: &str) -> Result<bool, String> {
         match self.get(key).map(|node| (node, &node.kind)) {
             None => Ok(false),
-            Some((_, Kind::Bool(flag))) => Ok(*flag),
+            Some((_, NodeKind::Bool(flag))) => Ok(*flag),
             Some((node, _)) => Err(at(node, format!("`{key}` must be true or false"))),
         }
     }
@@ -264,7 +264,7 @@ fn input(name: &str, node: &Node) -> Result<Input, String> {
         default: None,
         slashes: false,
     };
-    if let Kind::Text(description) = &node.kind {
+    if let NodeKind::Text(description) = &node.kind {
         input.description.clone_from(description);
         return Ok(input);
     }
@@ -365,7 +365,7 @@ fn operation(name: &str, node: &Node, auth: Option<&Auth>) -> Result<Operation, 
     let keys = match fields.get("order_by") {
         None => &[][..],
         Some(node) => match &node.kind {
-            Kind::List(keys) => keys.as_slice(),
+            NodeKind::List(keys) => keys.as_slice(),
             _ => std::slice::from_ref(node),
         },
     };

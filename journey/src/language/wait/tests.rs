@@ -6,7 +6,7 @@ use crate::signal::Identifier;
 use crate::value::Value;
 use std::collections::BTreeMap;
 
-fn due(kind: Kind, from: &str) -> String {
+fn due(kind: WaitKind, from: &str) -> String {
     let customer = Customer {
         key: Identifier {
             name: "id".to_owned(),
@@ -85,7 +85,7 @@ fn spans_are_read() {
 
 #[test]
 fn calendar_spans_follow_the_zone() {
-    let days = |n: i64, at: Option<(i8, i8)>| Kind::Calendar {
+    let days = |n: i64, at: Option<(i8, i8)>| WaitKind::Calendar {
         span: jiff::Span::new().days(n),
         at: at.map(|(h, m)| civil::time(h, m, 0, 0)),
         zone: amsterdam(),
@@ -113,7 +113,7 @@ fn calendar_spans_follow_the_zone() {
             "2026-07-01T07:00:00Z",
         ),
         (
-            Kind::Calendar {
+            WaitKind::Calendar {
                 span: jiff::Span::new().months(1),
                 at: None,
                 zone: amsterdam(),
@@ -130,15 +130,15 @@ fn calendar_spans_follow_the_zone() {
 
 #[test]
 fn fields_dates_and_business_hours() {
-    let field = |text: &str, offset: &str, at: Option<i8>| Kind::Field {
+    let field = |text: &str, offset: &str, at: Option<i8>| WaitKind::Field {
         field: Expression::parse(text).unwrap(),
         offset: exact(offset).unwrap(),
         at: at.map(|h| civil::time(h, 0, 0, 0)),
         zone: amsterdam(),
     };
-    let hours = |n: i64, holidays: &[(i16, i8, i8)]| Kind::Business {
+    let hours = |n: i64, holidays: &[(i16, i8, i8)]| WaitKind::Business {
         span: Span::from_seconds(n * 3_600),
-        open: Open {
+        open: BusinessHours {
             from: civil::time(9, 0, 0, 0),
             to: civil::time(17, 0, 0, 0),
             weekdays: [true, true, true, true, true, false, false],
@@ -234,7 +234,7 @@ fn fields_dates_and_business_hours() {
             "2026-11-17T16:00:00Z",
         ),
         (
-            Kind::Point(Time(0)),
+            WaitKind::Point(Time(0)),
             "2026-11-16T05:00:00Z",
             "1970-01-01T00:00:00Z",
         ),

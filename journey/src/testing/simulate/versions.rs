@@ -3,7 +3,7 @@
 use super::{Key, Simulation};
 use crate::compiled::Compiled;
 use crate::customer::Customer;
-use crate::decide::{ByHand, Command, Refusal};
+use crate::decide::{Command, CommandKind, Refusal};
 use crate::event::Event;
 use crate::execution::Execution;
 use crate::migration::{Backfill, Filled, Migration};
@@ -39,7 +39,7 @@ impl Simulation<'_> {
             actor: "simulation".to_owned(),
             reason: String::new(),
             expected_visit: None,
-            what: ByHand::Migrate(Box::new(migration.clone())),
+            what: CommandKind::Migrate(Box::new(migration.clone())),
         };
         self.command(key, &command)?;
         self.advance(self.now());

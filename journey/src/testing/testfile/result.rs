@@ -2,7 +2,7 @@
 
 use super::form::{ActionEnd, Step};
 use super::{BY_THE_TEST, TestRun};
-use crate::decide::{AttemptResult, ByHand, Command, Input};
+use crate::decide::{AttemptResult, Command, CommandKind, Input};
 use crate::event::Action;
 use crate::execution::Owed;
 use crate::problem::short;
@@ -107,7 +107,7 @@ impl TestRun<'_> {
             actor: BY_THE_TEST.to_owned(),
             reason: String::new(),
             expected_visit: None,
-            what: ByHand::CompleteTask {
+            what: CommandKind::CompleteTask {
                 action: owed.number,
                 result: Ok(result),
                 notes: end.notes.clone().unwrap_or_default(),

@@ -304,7 +304,9 @@ pub(super) fn is_verified(hook: &v1::Hook) -> bool {
     }
     let document = sojourn_journey::document::read(&hook.document);
     document.is_ok_and(|root| match root.kind {
-        sojourn_journey::document::Kind::Map(keys) => keys.iter().any(|(k, _)| k.name == "verify"),
+        sojourn_journey::document::NodeKind::Map(keys) => {
+            keys.iter().any(|(k, _)| k.name == "verify")
+        }
         _ => false,
     })
 }

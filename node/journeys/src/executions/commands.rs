@@ -6,7 +6,7 @@ use sojourn_engine::history::command_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::request::{CustomerKey, ExecutionKey, Input, Reply};
 use sojourn_engine::shard::read;
-use sojourn_journey::decide::{ByHand, Command};
+use sojourn_journey::decide::{Command, CommandKind};
 use sojourn_node_runtime::errors::{self, status_of};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::forward::to_owner::{Kind, ReadFreshness, applied};
@@ -32,7 +32,7 @@ impl Order {
     ///
     /// # Errors
     /// A field is missing or too long.
-    pub fn of(request: Option<v1::CommandRequest>, what: ByHand) -> Result<Order, Status> {
+    pub fn of(request: Option<v1::CommandRequest>, what: CommandKind) -> Result<Order, Status> {
         let Some(request) = request else {
             return Err(errors::invalid_field("command", "it is missing"));
         };
@@ -163,7 +163,7 @@ impl ExecutionsService {
             position: receipt.position,
             duplicate: receipt.duplicate,
             content_differs: receipt.content_differs,
-            outdated: matches!(order.command.what, ByHand::CompleteTask { action, .. } if found.execution.is_outdated(action)),
+            outdated: matches!(order.command.what, CommandKind::CompleteTask { action, .. } if found.execution.is_outdated(action)),
         })
     }
 }

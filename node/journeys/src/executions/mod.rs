@@ -26,7 +26,7 @@ use commands::Order;
 use sojourn_engine::convert::api::why_to;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::{read, receipt};
-use sojourn_journey::decide::ByHand;
+use sojourn_journey::decide::CommandKind;
 use sojourn_journey::signal::Signal;
 use sojourn_journey::why::why_after;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -172,7 +172,7 @@ impl ExecutionsService {
         }
         let order = Order::of(
             request.command.clone(),
-            ByHand::Override { to, run_actions },
+            CommandKind::Override { to, run_actions },
         )?;
         self.command(&call, &order, &request, rpc::executions::Override)
             .await
@@ -183,7 +183,7 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
-        let order = Order::of(Some(request.clone()), ByHand::Hold)?;
+        let order = Order::of(Some(request.clone()), CommandKind::Hold)?;
         self.command(&call, &order, &request, rpc::executions::Hold)
             .await
     }
@@ -193,7 +193,7 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
-        let order = Order::of(Some(request.clone()), ByHand::Resume)?;
+        let order = Order::of(Some(request.clone()), CommandKind::Resume)?;
         self.command(&call, &order, &request, rpc::executions::Resume)
             .await
     }
@@ -204,7 +204,7 @@ impl ExecutionsService {
         request: v1::StopRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let outcome = request.outcome.clone();
-        let order = Order::of(request.command.clone(), ByHand::Stop { outcome })?;
+        let order = Order::of(request.command.clone(), CommandKind::Stop { outcome })?;
         self.command(&call, &order, &request, rpc::executions::Stop)
             .await
     }
@@ -217,7 +217,7 @@ impl ExecutionsService {
         let (action, new_key) = (request.action, request.new_key);
         let order = Order::of(
             request.command.clone(),
-            ByHand::RetryAction { action, new_key },
+            CommandKind::RetryAction { action, new_key },
         )?;
         self.command(&call, &order, &request, rpc::executions::RetryAction)
             .await
@@ -229,7 +229,7 @@ impl ExecutionsService {
         request: v1::SkipActionRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let action = request.action;
-        let order = Order::of(request.command.clone(), ByHand::SkipAction { action })?;
+        let order = Order::of(request.command.clone(), CommandKind::SkipAction { action })?;
         self.command(&call, &order, &request, rpc::executions::SkipAction)
             .await
     }
@@ -239,7 +239,7 @@ impl ExecutionsService {
         call: CallContext,
         request: v1::CommandRequest,
     ) -> Result<v1::CommandResponse, Status> {
-        let order = Order::of(Some(request.clone()), ByHand::ClearIncident)?;
+        let order = Order::of(Some(request.clone()), CommandKind::ClearIncident)?;
         self.command(&call, &order, &request, rpc::executions::ClearIncident)
             .await
     }

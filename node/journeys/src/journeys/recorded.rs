@@ -10,7 +10,7 @@ use sojourn_engine::shard::read::{self, ReadError};
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::event::{ActionOutcome, Event, EventKind};
 use sojourn_journey::notice::is_internal;
-use sojourn_journey::replay::Step;
+use sojourn_journey::replay::ReplayStep;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::task;
 use sojourn_journey::time::Time;
@@ -25,7 +25,7 @@ const MANUAL: &str = "a manual operation, which is not replayed";
 /// What can be run again, in the order of its times.
 #[derive(Default)]
 pub(crate) struct Recorded {
-    pub(crate) steps: Vec<Step>,
+    pub(crate) steps: Vec<ReplayStep>,
     /// What cannot, and how often.
     pub(crate) without: BTreeMap<String, u64>,
     /// The actions without a result so far, by execution ID and number.
@@ -76,7 +76,7 @@ pub(crate) fn recorded(
         Ok(true)
     })?;
     // Signals may have arrived out of order.
-    found.steps.sort_by_key(Step::at);
+    found.steps.sort_by_key(ReplayStep::at);
     Ok(found)
 }
 
@@ -109,7 +109,7 @@ pub(crate) fn of_timeline(
             _ => {}
         }
     }
-    found.steps.sort_by_key(Step::at);
+    found.steps.sort_by_key(ReplayStep::at);
     Ok(found)
 }
 
@@ -145,7 +145,7 @@ impl Recorded {
         if signal.identifiers.first() != Some(customer) {
             signal.identifiers.insert(0, customer.clone());
         }
-        self.steps.push(Step::Signal(signal));
+        self.steps.push(ReplayStep::Signal(signal));
     }
 
     /// Records the results of awaited actions. Each comes as long after its action as it originally did.
@@ -177,7 +177,7 @@ impl Recorded {
                         } if *of == path => Some(value),
                         _ => None,
                     });
-                    self.steps.push(Step::Result {
+                    self.steps.push(ReplayStep::Result {
                         at: made.occurred.plus(at.since(made.at)),
                         action: made.name,
                         result: with_result(result(outcome), given),

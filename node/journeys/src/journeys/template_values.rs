@@ -6,7 +6,7 @@ use sojourn_engine::actions::email::template::{Library, layout_name};
 use sojourn_engine::catalog::{VersionView, View};
 use sojourn_journey::compile::Checked;
 use sojourn_journey::compiled::{Body, Compiled, FactPath};
-use sojourn_journey::document::{self, Kind, Node};
+use sojourn_journey::document::{self, Node, NodeKind};
 use sojourn_journey::problem::{Problem, Severity};
 use sojourn_journey::tally::Tally;
 use sojourn_journey::value::Value;
@@ -182,7 +182,7 @@ pub(super) async fn add(api: &ApiContext, space: &str, text: &str, checked: &mut
 }
 
 fn entry<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
-    let Kind::Map(entries) = &node.kind else {
+    let NodeKind::Map(entries) = &node.kind else {
         return None;
     };
     entries
@@ -194,7 +194,7 @@ fn entry<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
 /// The path, line and column of the first email that names the template without passing the value.
 fn find(node: &Node, gap: &Gap) -> Option<(String, u32, u32)> {
     if let Some(Node {
-        kind: Kind::Text(name),
+        kind: NodeKind::Text(name),
         line,
         column,
         ..
@@ -209,11 +209,11 @@ fn find(node: &Node, gap: &Gap) -> Option<(String, u32, u32)> {
         find(child, gap).map(|(path, line, column)| (format!("{step}{path}"), line, column))
     };
     match &node.kind {
-        Kind::List(items) => items
+        NodeKind::List(items) => items
             .iter()
             .enumerate()
             .find_map(|(at, item)| below(format!("[{at}]"), item)),
-        Kind::Map(entries) => entries
+        NodeKind::Map(entries) => entries
             .iter()
             .find_map(|(key, value)| below(format!(".{}", key.name), value)),
         _ => None,

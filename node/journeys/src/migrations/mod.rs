@@ -10,7 +10,7 @@ use crate::journeys::{published, refuse_generated};
 use sojourn_engine::catalog::JourneyView;
 use sojourn_engine::convert::migration::migration_from;
 use sojourn_journey::compiled::Compiled;
-use sojourn_journey::decide::ByHand;
+use sojourn_journey::decide::CommandKind;
 use sojourn_journey::migration::{Migration, Versions};
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, with_reason};
@@ -96,7 +96,7 @@ impl ExecutionsService {
         request: v1::MigrateRequest,
     ) -> Result<v1::CommandResponse, Status> {
         let migration = required(request.migration.as_ref())?;
-        let what = ByHand::Migrate(Box::new(migration_from(migration)));
+        let what = CommandKind::Migrate(Box::new(migration_from(migration)));
         let order = Order::of(request.command.clone(), what)?;
         if !call.forwarded {
             let execution = request.command.as_ref().and_then(|c| c.execution.clone());

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use sojourn_engine::actions::work_board::WorkItem;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::owner::Shard;
-use sojourn_journey::decide::ByHand;
+use sojourn_journey::decide::CommandKind;
 use sojourn_journey::execution::{Execution, Owed};
 use sojourn_journey::task::Task;
 use sojourn_journey::value::Value;
@@ -207,7 +207,7 @@ impl TasksService {
             execution,
             [&request.request_id, &request.actor, &request.reason],
         );
-        let order = Order::of(Some(command), ByHand::ClaimTask { action, to })?;
+        let order = Order::of(Some(command), CommandKind::ClaimTask { action, to })?;
         let executions = ExecutionsService {
             api: self.api.clone(),
         };
@@ -237,8 +237,8 @@ impl TasksService {
     }
 }
 
-fn completion(action: u64, json: &[u8], failed: &str, notes: &str) -> Result<ByHand, Status> {
-    Ok(ByHand::CompleteTask {
+fn completion(action: u64, json: &[u8], failed: &str, notes: &str) -> Result<CommandKind, Status> {
+    Ok(CommandKind::CompleteTask {
         action,
         result: match failed {
             "" => Ok(result(json, "result")?),

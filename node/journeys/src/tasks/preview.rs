@@ -4,7 +4,7 @@ use super::{TasksService, completion, named};
 use crate::executions::{Found, Target, find, read_target, target};
 use sojourn_engine::convert::event::status_to;
 use sojourn_engine::request::Reply;
-use sojourn_journey::decide::{ByHand, Gate, Moment};
+use sojourn_journey::decide::{CommandKind, Gate, Moment};
 use sojourn_journey::execution::Status as ExecutionStatus;
 use sojourn_journey::plan::JourneyState;
 use sojourn_journey::task;
@@ -31,7 +31,11 @@ impl TasksService {
     }
 }
 
-fn predict(found: &Found, action: u64, what: ByHand) -> Result<v1::PreviewTaskResponse, Status> {
+fn predict(
+    found: &Found,
+    action: u64,
+    what: CommandKind,
+) -> Result<v1::PreviewTaskResponse, Status> {
     let (before, compiled) = (&*found.execution, found.compiled()?);
     let gate = match found.journey_state() {
         JourneyState::Held | JourneyState::Dropped => Gate::Held,

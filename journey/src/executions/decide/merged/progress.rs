@@ -1,7 +1,7 @@
 //! Combines the progress of two executions that a merge finds in the same stage.
 
 use crate::compiled::{Action, Compiled, Stage, Transition, Trigger};
-use crate::decide::Deciding;
+use crate::decide::DecisionBuilder;
 use crate::execution::{Execution, RecentSignal};
 use crate::migration::counterparts::{self, is_same_trigger};
 use crate::migration::{Migration, Versions, stage_named};
@@ -10,7 +10,7 @@ use crate::place::acted_key;
 use crate::wait::Wait;
 use std::collections::BTreeMap;
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// Takes the reminders that `other` has sent, and returns the patterns to which it adds something.
     pub(super) fn inherit_progress(
         &mut self,

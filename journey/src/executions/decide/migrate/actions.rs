@@ -3,7 +3,7 @@
 use crate::changes::actions_text;
 use crate::compiled::{self, Body};
 use crate::contact::message::action_at;
-use crate::decide::Deciding;
+use crate::decide::DecisionBuilder;
 use crate::decide::render::fill;
 use crate::event::Action;
 use crate::execution::Execution;
@@ -33,7 +33,7 @@ fn stage_of(place: &str) -> Option<&str> {
     Place::parse(place).stage
 }
 
-impl Deciding<'_> {
+impl DecisionBuilder<'_> {
     /// The actions that change, by number.
     pub(super) fn redefined(&self, versions: Versions<'_>) -> BTreeMap<u64, Action> {
         let owed = self.state.owed.iter();

@@ -2,7 +2,7 @@
 
 use crate::compiled::{Compiled, Transition, Trigger};
 use crate::customer::Customer;
-use crate::decide::{Deciding, Moment};
+use crate::decide::{DecisionBuilder, Moment};
 use crate::event::EventKind;
 use crate::execution::{Execution, RecentSignal};
 use crate::signal::Signal;
@@ -19,7 +19,7 @@ pub(crate) fn replay_signal(
     signal: &Signal,
     at: Time,
 ) -> Execution {
-    let mut deciding = Deciding::new(compiled, customer, state, Moment::of(signal, at));
+    let mut deciding = DecisionBuilder::new(compiled, customer, state, Moment::of(signal, at));
     deciding.take_facts(signal);
     let ways = deciding.stage().into_iter().flat_map(|s| &s.transitions);
     for way in ways.filter(|way| places.contains(&way.place)) {

@@ -3,7 +3,7 @@
 
 use super::filters::{self, Arguments};
 use super::render::Renderer;
-use super::tree::{Call, Operand, Path, Pipeline, Step};
+use super::tree::{Call, Operand, Path, PathStep, Pipeline};
 use super::{BYTES_PER_STEP, FILTER_GROWTH, MAX_ITERATIONS, values};
 use crate::expr::Miss;
 use crate::expr::embedded::{descend, member};
@@ -323,8 +323,8 @@ impl Renderer<'_> {
 
     fn path(&mut self, path: &Path) -> Result<Datum, String> {
         let keys = path.steps.iter().map(|step| match step {
-            Step::Member(_) => Ok(Value::Null),
-            Step::Index(index) => self.operand(index).map(|index| index.value),
+            PathStep::Member(_) => Ok(Value::Null),
+            PathStep::Index(index) => self.operand(index).map(|index| index.value),
         });
         let keys = keys.collect::<Result<Vec<_>, _>>()?;
         let mut origin = Origin::default();
@@ -355,11 +355,11 @@ impl Renderer<'_> {
                         Cow::Borrowed(_) => 1,
                     };
                     descend(value, |value| match step {
-                        Step::Member(name) if path.measures_maps => {
+                        PathStep::Member(name) if path.measures_maps => {
                             member(value, name).or_else(|| measure_map(value, name).map(Cow::Owned))
                         }
-                        Step::Member(name) => member(value, name),
-                        Step::Index(_) => element(value, key).map(Cow::Borrowed),
+                        PathStep::Member(name) => member(value, name),
+                        PathStep::Index(_) => element(value, key).map(Cow::Borrowed),
                     })
                 })
         });

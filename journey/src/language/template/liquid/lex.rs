@@ -9,7 +9,7 @@ use crate::template::closing;
 pub(super) const END_OF_LINES: &str = "%}";
 
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Kind<'s> {
+pub(super) enum TokenKind<'s> {
     Text,
     Raw,
     Output,
@@ -19,7 +19,7 @@ pub(super) enum Kind<'s> {
 #[derive(Clone, Copy)]
 pub(super) struct Token<'s> {
     pub at: usize,
-    pub kind: Kind<'s>,
+    pub kind: TokenKind<'s>,
     /// The text, or what follows a tag's name.
     pub content: &'s str,
 }
@@ -32,17 +32,17 @@ impl<'s> Token<'s> {
             .unwrap_or_else(|| text.trim_start_matches(|c: char| c.is_alphanumeric() || c == '_'));
         Token {
             at,
-            kind: Kind::Tag(&text[..text.len() - rest.len()]),
+            kind: TokenKind::Tag(&text[..text.len() - rest.len()]),
             content: rest.trim(),
         }
     }
 
     pub fn written(&self) -> String {
         match (self.kind, self.content) {
-            (Kind::Text | Kind::Raw, text) => text.to_owned(),
-            (Kind::Output, content) => format!("{{{{ {content} }}}}"),
-            (Kind::Tag(name), "") => format!("{{% {name} %}}"),
-            (Kind::Tag(name), content) => format!("{{% {name} {content} %}}"),
+            (TokenKind::Text | TokenKind::Raw, text) => text.to_owned(),
+            (TokenKind::Output, content) => format!("{{{{ {content} }}}}"),
+            (TokenKind::Tag(name), "") => format!("{{% {name} %}}"),
+            (TokenKind::Tag(name), content) => format!("{{% {name} {content} %}}"),
         }
     }
 
@@ -65,7 +65,9 @@ impl<'s> Token<'s> {
     pub fn expect_no_arguments(&self) -> Result<(), Mistake> {
         match self.kind {
             _ if self.content.is_empty() => Ok(()),
-            Kind::Tag("else") => Err(self.mistake("takes no condition; write `{% elsif … %}`")),
+            TokenKind::Tag("else") => {
+                Err(self.mistake("takes no condition; write `{% elsif … %}`"))
+            }
             _ => Err(self.mistake("takes no arguments; remove them")),
         }
     }
@@ -102,7 +104,7 @@ pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token
         if !content.is_empty() {
             lexer.tokens.push(Token {
                 at,
-                kind: Kind::Text,
+                kind: TokenKind::Text,
                 content,
             });
         }
@@ -112,7 +114,10 @@ pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token
             Some(at) => lexer.tag(at)?,
         }
     }
-    let mut tags = lexer.tokens.iter().filter(|token| token.kind != Kind::Text);
+    let mut tags = lexer
+        .tokens
+        .iter()
+        .filter(|token| token.kind != TokenKind::Text);
     match tags.nth(MAX_TAGS) {
         Some(token) => Err((
             token.at,
@@ -154,7 +159,7 @@ impl<'s> Lexer<'s> {
         let content = self.close(start, length).trim();
         self.tokens.push(Token {
             at,
-            kind: Kind::Output,
+            kind: TokenKind::Output,
             content,
         });
         Ok(())
@@ -171,27 +176,27 @@ impl<'s> Lexer<'s> {
     fn tag(&mut self, at: usize) -> Result<(), Mistake> {
         let token = self.read_tag(at)?;
         match token.kind {
-            Kind::Tag("raw") => {
+            TokenKind::Tag("raw") => {
                 let content = self.verbatim(token, "raw")?;
                 self.tokens.push(Token {
                     at,
-                    kind: Kind::Raw,
+                    kind: TokenKind::Raw,
                     content,
                 });
             }
-            Kind::Tag("doc") => {
+            TokenKind::Tag("doc") => {
                 if find_tag(self.verbatim(token, "doc")?, "doc").is_some() {
                     return Err(token.mistake("cannot be nested; use `{% comment %}`"));
                 }
             }
-            Kind::Tag("comment") => self.skip_comment(token)?,
-            Kind::Tag("#") => {
+            TokenKind::Tag("comment") => self.skip_comment(token)?,
+            TokenKind::Tag("#") => {
                 let mut lines = token.content.lines().skip(1).map(str::trim);
                 if lines.any(|line| !line.is_empty() && !line.starts_with('#')) {
                     return Err(token.mistake("needs `#` at the start of every line"));
                 }
             }
-            Kind::Tag("liquid") => self.lines(token)?,
+            TokenKind::Tag("liquid") => self.lines(token)?,
             _ => self.tokens.push(token),
         }
         Ok(())
@@ -217,9 +222,9 @@ impl<'s> Lexer<'s> {
             }
             let token = self.read_tag(at)?;
             match token.kind {
-                Kind::Tag("comment") => depth += 1,
-                Kind::Tag("endcomment") => depth -= 1,
-                Kind::Tag("raw") => _ = self.verbatim(token, "raw")?,
+                TokenKind::Tag("comment") => depth += 1,
+                TokenKind::Tag("endcomment") => depth -= 1,
+                TokenKind::Tag("raw") => _ = self.verbatim(token, "raw")?,
                 _ => {}
             }
         }
@@ -240,16 +245,16 @@ impl<'s> Lexer<'s> {
         for line in open.content.split('\n') {
             let mut token = Token::tag(at, line);
             at += line.len() + 1;
-            let is_nested = token.kind == Kind::Tag("liquid");
-            while token.kind == Kind::Tag("liquid") {
+            let is_nested = token.kind == TokenKind::Tag("liquid");
+            while token.kind == TokenKind::Tag("liquid") {
                 token = Token::tag(token.at, token.content);
             }
             match token.kind {
-                Kind::Tag("comment") => comments += 1,
-                Kind::Tag("endcomment") if comments > 0 => comments -= 1,
+                TokenKind::Tag("comment") => comments += 1,
+                TokenKind::Tag("endcomment") if comments > 0 => comments -= 1,
                 _ if comments > 0 => {}
-                Kind::Tag("#") => {}
-                Kind::Tag("") if token.content.is_empty() => {}
+                TokenKind::Tag("#") => {}
+                TokenKind::Tag("") if token.content.is_empty() => {}
                 _ if is_nested => self.tokens.extend([
                     Token {
                         content: "",
@@ -272,7 +277,7 @@ impl<'s> Lexer<'s> {
 fn end_of_lines<'s>(at: usize) -> Token<'s> {
     Token {
         at,
-        kind: Kind::Tag(END_OF_LINES),
+        kind: TokenKind::Tag(END_OF_LINES),
         content: "",
     }
 }

@@ -1,7 +1,7 @@
 //! Finds the values that a text needs in any of its branches, without rendering it.
 
 use super::condition::Condition;
-use super::tree::{Node, Operand, Pipeline, Step};
+use super::tree::{Node, Operand, PathStep, Pipeline};
 use crate::compiled::FactPath;
 use crate::expr::Expression;
 use crate::template::Template;
@@ -72,7 +72,7 @@ impl Search<'_> {
                         .map(|(at, _)| self.lacking(&self.expressions[*at])),
                 );
                 for step in &path.steps {
-                    if let Step::Index(index) = step {
+                    if let PathStep::Index(index) = step {
                         found.extend(self.operand(index));
                     }
                 }

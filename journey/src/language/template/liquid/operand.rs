@@ -1,6 +1,6 @@
 //! Parses values and their filters. An operand is read as Liquid if possible, and otherwise as a journey expression.
 
-use super::tree::{Call, Operand, Path, Pipeline, Step};
+use super::tree::{Call, Operand, Path, PathStep, Pipeline};
 use super::{MAX_BRACKETS, filters, scan};
 use crate::execution::ROUND;
 use crate::expr::embedded::COMPUTED_MEMBERS;
@@ -260,8 +260,8 @@ impl Operands<'_> {
             ));
         }
         let steps = written.iter().map(|segment| match *segment {
-            Segment::Member(name) => Ok(Step::Member(name.to_owned())),
-            Segment::Index(index) => self.operand(index).map(Step::Index),
+            Segment::Member(name) => Ok(PathStep::Member(name.to_owned())),
+            Segment::Index(index) => self.operand(index).map(PathStep::Index),
         });
         let steps = steps.collect::<Result<Vec<_>, _>>()?;
         let globals = match self.hides_global(root, steps.is_empty()) {
@@ -278,13 +278,13 @@ impl Operands<'_> {
     }
 
     /// Has the journey's evaluator read the fixed start of a path.
-    fn globals(&mut self, root: &str, steps: &[Step]) -> Vec<(usize, usize)> {
+    fn globals(&mut self, root: &str, steps: &[PathStep]) -> Vec<(usize, usize)> {
         let mut names = vec![root.to_owned()];
         names.extend(steps.iter().map_while(|step| match step {
-            Step::Member(name) | Step::Index(Operand::Literal(Value::String(name))) => {
+            PathStep::Member(name) | PathStep::Index(Operand::Literal(Value::String(name))) => {
                 Some(name.clone())
             }
-            Step::Index(_) => None,
+            PathStep::Index(_) => None,
         }));
         // `customer.size` and `signal.data.first` are ordinary fields.
         let shortest = if matches!(root, "signal" | "action") {

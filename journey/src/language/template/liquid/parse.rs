@@ -2,7 +2,7 @@
 
 use super::condition::Condition;
 use super::evaluate::Fragment;
-use super::lex::{self, END_OF_LINES, Kind, Token};
+use super::lex::{self, END_OF_LINES, Token, TokenKind};
 use super::operand::Operands;
 use super::tree::{Loop, Node, Operand, Program};
 use super::{MAX_NESTING, Mistake, scan};
@@ -56,20 +56,20 @@ pub(in crate::language::template) fn parse<'s>(
     let mut written = Vec::new();
     for token in &tokens {
         match token.kind {
-            Kind::Text if !only_placeholders => {
+            TokenKind::Text if !only_placeholders => {
                 if let Some((at, why)) = foreign::find(token.content) {
                     return Err((token.at + at, why));
                 }
             }
-            Kind::Tag(END_OF_LINES | "liquid") => continue,
-            Kind::Tag(_) | Kind::Output
+            TokenKind::Tag(END_OF_LINES | "liquid") => continue,
+            TokenKind::Tag(_) | TokenKind::Output
                 if !only_placeholders && token.content.len() > MAX_SOURCE =>
             {
                 return Err(token.mistake(format!(
                     "has more than {MAX_SOURCE} bytes; use `capture` for long text"
                 )));
             }
-            Kind::Tag("assign" | "capture" | "increment" | "decrement") => {
+            TokenKind::Tag("assign" | "capture" | "increment" | "decrement") => {
                 operands
                     .declared
                     .extend(token.content.split('=').next().and_then(variable));
@@ -77,8 +77,8 @@ pub(in crate::language::template) fn parse<'s>(
             _ => {}
         }
         written.push(match token.kind {
-            Kind::Text | Kind::Raw => Fragment::Text(token.written()),
-            Kind::Output | Kind::Tag(_) => Fragment::Value(token.written().into()),
+            TokenKind::Text | TokenKind::Raw => Fragment::Text(token.written()),
+            TokenKind::Output | TokenKind::Tag(_) => Fragment::Value(token.written().into()),
         });
     }
     let mut parser = Parser {
@@ -103,7 +103,7 @@ pub(in crate::language::template) fn parse<'s>(
 /// The first tag that a relay replaces, outside `raw`, comments and strings.
 pub(in crate::language::template) fn relay_tag(source: &str) -> Option<&str> {
     let tokens = lex::tokens(source, true).ok()?;
-    let mut texts = tokens.iter().filter(|token| token.kind == Kind::Text);
+    let mut texts = tokens.iter().filter(|token| token.kind == TokenKind::Text);
     texts.find_map(|token| foreign::relay_tag(token.content))
 }
 
@@ -126,23 +126,23 @@ impl<'s> Parser<'s> {
         let mut nodes = Vec::new();
         while let Some(token) = self.tokens.next() {
             match token.kind {
-                Kind::Text => nodes.push(Node::Text(token.content.to_owned())),
-                Kind::Raw => nodes.push(Node::Raw(token.content.to_owned())),
-                Kind::Output => {
+                TokenKind::Text => nodes.push(Node::Text(token.content.to_owned())),
+                TokenKind::Raw => nodes.push(Node::Raw(token.content.to_owned())),
+                TokenKind::Output => {
                     let explain =
                         |why| token.mistake(foreign::in_braces(token.content).unwrap_or(why));
                     nodes.push(Node::Output(
                         self.operands.output(token.content).map_err(explain)?,
                     ));
                 }
-                Kind::Tag("else" | "elsif" | "when" | END_OF_LINES) => {
+                TokenKind::Tag("else" | "elsif" | "when" | END_OF_LINES) => {
                     return Ok((nodes, Some(token)));
                 }
-                Kind::Tag(name) if name.starts_with("end") => return Ok((nodes, Some(token))),
-                Kind::Tag("liquid") => {
+                TokenKind::Tag(name) if name.starts_with("end") => return Ok((nodes, Some(token))),
+                TokenKind::Tag("liquid") => {
                     nodes.extend(self.section(token, "liquid", &[END_OF_LINES])?.0)
                 }
-                Kind::Tag(name) => {
+                TokenKind::Tag(name) => {
                     let mut node = self.tag(token, name)?;
                     node.drop_idle_whitespace();
                     nodes.push(node);
@@ -169,17 +169,17 @@ impl<'s> Parser<'s> {
         self.depth -= 1;
         let next = next.ok_or_else(|| open.unclosed(name))?;
         match next.kind {
-            Kind::Tag(found) if dividers.contains(&found) => {
+            TokenKind::Tag(found) if dividers.contains(&found) => {
                 if found == "else" {
                     next.expect_no_arguments()?;
                 }
                 Ok((nodes, Some(next)))
             }
-            Kind::Tag(END_OF_LINES) => Err(open.unclosed(name)),
+            TokenKind::Tag(END_OF_LINES) => Err(open.unclosed(name)),
             _ if name == "liquid" => {
                 Err(next.mistake("must be in the same `{% liquid %}` as the tag that opens it"))
             }
-            Kind::Tag(found) if found.strip_prefix("end") == Some(name) => Ok((nodes, None)),
+            TokenKind::Tag(found) if found.strip_prefix("end") == Some(name) => Ok((nodes, None)),
             _ => Err(next.mistake(format!("is out of place; expected `{{% end{name} %}}`"))),
         }
     }
@@ -248,8 +248,8 @@ impl<'s> Parser<'s> {
                     .map_err(|why| token.mistake(why))
             };
             let condition = match token.kind {
-                Kind::Tag("else") => None,
-                Kind::Tag("unless") => Some(Condition::Not(Box::new(read()?))),
+                TokenKind::Tag("else") => None,
+                TokenKind::Tag("unless") => Some(Condition::Not(Box::new(read()?))),
                 _ => Some(read()?),
             };
             let dividers: &[&str] = if condition.is_some() {
@@ -281,7 +281,7 @@ impl<'s> Parser<'s> {
         let mut branches = Vec::new();
         while let Some(token) = next {
             let values = match token.kind {
-                Kind::Tag("else") => Vec::new(),
+                TokenKind::Tag("else") => Vec::new(),
                 _ if scan::cut(token.content, &["and", "&&", "||"]).is_some() => {
                     return Err(token.mistake("must separate its values with commas or `or`"));
                 }

@@ -92,7 +92,7 @@ pub(super) enum Operand {
 pub(super) struct Path {
     pub source: String,
     pub root: String,
-    pub steps: Vec<Step>,
+    pub steps: Vec<PathStep>,
     /// Where to look if no variable is called `root`: expressions, each with the number of steps that it covers.
     pub globals: Vec<(usize, usize)>,
     /// Whether a map without such a key has a `size` and a `first`. In a placeholder, they are missing.
@@ -100,7 +100,7 @@ pub(super) struct Path {
 }
 
 #[derive(Debug)]
-pub(super) enum Step {
+pub(super) enum PathStep {
     Member(String),
     Index(Operand),
 }
