@@ -470,7 +470,7 @@ quiet:
     }
 
     #[test]
-    fn what_is_over_a_cap_is_skipped() {
+    fn messages_over_a_cap_are_skipped() {
         let noon = "2026-01-10T12:00:00Z";
         let old = ("email", "2026-01-03T12:00:00Z");
         let recent = ("email", "2026-01-03T14:00:01Z");
@@ -556,7 +556,7 @@ quiet:
     }
 
     #[test]
-    fn what_makes_no_sense_is_refused() {
+    fn invalid_policies_are_refused() {
         for text in [
             "caps: [{ of: [], at_most: 1, within: 1d }]",
             "caps: [{ of: email, at_most: 1, within: often }]",

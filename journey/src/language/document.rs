@@ -496,7 +496,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_document_is_reported_with_its_place() {
+    fn syntax_errors_are_reported_with_their_location() {
         let deep = "[".repeat(100);
         let large = "a".repeat(MAX_BYTES + 1);
         let cases = [

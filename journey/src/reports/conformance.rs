@@ -226,7 +226,7 @@ stages:
     }
 
     #[test]
-    fn what_must_stay_away_is_expected_while_it_is_waited_for() {
+    fn the_signal_of_an_absent_trigger_is_expected_during_its_wait() {
         let text = "
 journey: j
 reentry: { mode: never }

@@ -177,7 +177,7 @@ mod tests {
     use crate::signal::Identifier;
 
     #[test]
-    fn a_signal_fulfils_what_its_data_say() {
+    fn conditions_test_signal_data() {
         let texts = [
             (2, "large", "signal.data.amount > 10"),
             (5, "online", "signal.source == 'web'"),
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_in_a_signal_is_refused() {
+    fn conditions_may_read_only_the_signal() {
         for (text, says) in [
             ("signal.data.amount >", "is not a valid expression"),
             ("customer.country == 'NL'", "only `signal` is available"),

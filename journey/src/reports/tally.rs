@@ -364,7 +364,7 @@ mod tests {
     use crate::signal::Identifier;
 
     #[test]
-    fn nobody_stays_for_less_than_nothing() {
+    fn visit_durations_are_never_negative() {
         let event = |number: u64, occurred: i64, what: EventKind| Event {
             number,
             at: Time(9_000_000),

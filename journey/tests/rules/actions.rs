@@ -28,7 +28,7 @@ stages:
 "#;
 
 #[test]
-fn what_is_rendered_is_kept_until_it_is_settled() {
+fn a_rendered_action_is_kept_until_it_is_settled() {
     let world = check(
         SCORE,
         &[(
@@ -208,7 +208,7 @@ stages:
 }
 
 #[test]
-fn what_cannot_be_rendered_is_an_incident_and_the_move_is_kept() {
+fn a_render_error_raises_an_incident_and_keeps_the_move() {
     let mut world = World::new(&[SCORE]);
     let (answer, events) = world.step("0s", "a.start");
     assert_eq!(answer, "started one");
@@ -421,7 +421,7 @@ stages:
 }
 
 #[test]
-fn what_cannot_be_rendered_has_failed_where_it_is_awaited() {
+fn a_render_error_fails_an_awaited_action() {
     check(
         r#"
 journey: j

@@ -237,7 +237,7 @@ fn stop_ends_without_actions() {
 }
 
 #[test]
-fn each_command_has_the_word_that_records_bear() {
+fn commands_keep_their_stored_names() {
     let to = "open".to_owned();
     for (what, word) in [
         (

@@ -233,7 +233,7 @@ stages:
 }
 
 #[test]
-fn what_becomes_known_while_it_is_held_counts_when_it_goes_on() {
+fn customer_changes_during_a_hold_apply_on_resume() {
     let journey = orders();
     // A signal for another instance updates due times, but causes no move.
     let start: [Step<'_>; 3] = [

@@ -62,7 +62,7 @@ fn a_fact_shortly_before_the_entry_counts_where_the_journey_looks_back() {
 }
 
 #[test]
-fn what_counted_for_one_run_counts_for_no_other() {
+fn an_early_fact_counts_for_only_one_run() {
     let mut world = World::new(&[PARCEL]);
     world.step("0s", BOOKED);
     assert!(

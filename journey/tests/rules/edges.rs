@@ -36,7 +36,7 @@ fn an_event_of_a_timer_concerns_no_other() {
 }
 
 #[test]
-fn an_override_goes_on_where_a_condition_holds_already() {
+fn an_override_is_followed_by_automatic_moves() {
     let journey = stage("    transitions: [{ to: two, when: 'Crm.Deal.Won == true' }]");
     let steps = [
         ("0s", "a.start", "started one", "*"),
@@ -260,7 +260,7 @@ fn a_deadline_at_a_field_comes_once_also_when_something_is_known_that_very_momen
 }
 
 #[test]
-fn who_has_ended_waits_for_nothing_more() {
+fn an_ended_execution_waits_for_nothing() {
     let journey = deadline_at_field();
     let mut world = World::new(&[&journey]);
     world.step("0s", "a.start");
@@ -389,7 +389,7 @@ fn a_past_time_of_a_field_comes_once_and_its_condition_may_hold_later() {
 }
 
 #[test]
-fn what_became_known_while_held_moves_when_the_last_that_waited_is_taken() {
+fn conditions_are_evaluated_after_the_last_queued_input() {
     let journey = stage(
         "    enter: [{ webhook: { to: bank, await: w } }]\n    transitions: [{ to: end, when: 'action.w.status == \"done\"' }]",
     );

@@ -24,7 +24,7 @@ stages:
 }
 
 #[test]
-fn nobody_known_and_no_entry_rule_is_no_match() {
+fn an_unknown_customer_without_an_entry_rule_gets_no_match() {
     check(
         &journey(""),
         &[

@@ -35,7 +35,7 @@ fn failed_once() -> World {
 }
 
 #[test]
-fn a_retried_action_is_owed_again_and_its_result_moves_on() {
+fn a_retried_action_is_pending_again_and_its_result_causes_a_move() {
     let mut world = failed_once();
     let failed = world.execution().failed.clone();
     assert_eq!((failed.len(), failed[0].attempts), (1, 1));
@@ -138,7 +138,7 @@ fn a_skipped_action_is_settled_and_the_incident_with_the_last_of_them() {
 }
 
 #[test]
-fn what_has_not_failed_is_neither_retried_nor_skipped() {
+fn retry_and_skip_refuse_an_action_that_has_not_failed() {
     check(
         SCORE,
         &[
@@ -346,7 +346,7 @@ stages:
 }
 
 #[test]
-fn what_failed_is_not_retried_while_too_much_is_owed() {
+fn a_retry_is_refused_while_too_many_actions_are_pending() {
     let journey = r#"
 journey: j
 entry: [{ on: a.start }]

@@ -54,7 +54,7 @@ fn a_variable_that_gets_a_value_ends_its_incident() {
 }
 
 #[test]
-fn what_could_not_be_computed_in_a_stage_is_over_when_it_is_left() {
+fn leaving_a_stage_clears_its_evaluation_incident() {
     let mut world = begun();
     world.step("1m", r#"crm.Person.changed {"age":null}"#);
     let (_, events) = world.step("2m", "a.up");
@@ -62,7 +62,7 @@ fn what_could_not_be_computed_in_a_stage_is_over_when_it_is_left() {
 }
 
 #[test]
-fn what_was_not_done_stays_an_incident_until_it_is_cleared_also_after_the_end() {
+fn a_lost_action_stays_an_incident_until_cleared_even_after_the_end() {
     let mut world = begun();
     world.step("1m", "a.up");
     world.step("2m", "a.up");
@@ -100,7 +100,7 @@ fn an_action_that_keeps_failing_is_an_incident_until_it_is_done() {
 }
 
 #[test]
-fn an_action_that_would_be_tried_later_is_tried_at_once_or_skipped_by_hand() {
+fn an_action_in_backoff_can_be_retried_or_skipped_manually() {
     let mut world = begun();
     world.step("1m", "retry ping");
     let number = world.execution().owed[0].number;

@@ -50,7 +50,7 @@ fn a_variable_keeps_the_value_with_the_newest_event_time() {
 }
 
 #[test]
-fn a_value_of_the_start_gives_way_to_newer_ones_only() {
+fn only_a_newer_value_replaces_the_entry_value() {
     let mut world = World::new(&[DESK]);
     world.step("0s", r#"a.start {"order":"o-1","state":"new"}"#);
     world.step("1h", r#"a.x {"order":"o-1","state":"older"} at=-2h"#);
@@ -60,7 +60,7 @@ fn a_value_of_the_start_gives_way_to_newer_ones_only() {
 }
 
 #[test]
-fn what_counts_or_gathers_takes_every_signal() {
+fn accumulators_take_every_signal() {
     let mut world = World::new(&[DESK]);
     world.step("0s", r#"a.start {"order":"o-1"}"#);
     world.step("2h", r#"a.x {"order":"o-1","paid":12}"#);
@@ -78,7 +78,7 @@ fn a_variable_that_follows_a_fact_is_as_new_as_the_fact() {
 }
 
 #[test]
-fn an_older_value_is_no_news() {
+fn an_older_value_is_not_a_change() {
     check(
         DESK,
         &[

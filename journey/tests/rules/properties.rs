@@ -154,7 +154,7 @@ proptest! {
 
     /// The pending effects tracked event by event match those derived from the state.
     #[test]
-    fn effects_handed_out_step_by_step_are_what_is_owed(steps in steps()) {
+    fn effects_tracked_from_events_match_the_state(steps in steps()) {
         use sojourn_journey::event::{ActionOutcome, EventKind};
         let world = run(&steps);
         for state in world.simulation.executions() {

@@ -33,7 +33,7 @@ fn tried(tests: &str, compiled: &Arc<Compiled>) -> Trial<String> {
 }
 
 #[test]
-fn what_a_trial_found_is_a_test_that_passes_and_notices_a_change() {
+fn a_test_generated_by_a_trial_passes_and_detects_changes() {
     let examples = [("colour", COLOUR, COLOUR_TESTS), ("loan", LOAN, LOAN_TESTS)];
     for (folder, text, tests) in examples {
         let compiled = compile(text);
@@ -253,7 +253,7 @@ fn a_difference_is_one_sentence_at_its_place() {
 }
 
 #[test]
-fn a_way_is_found_again_in_another_text() {
+fn transitions_are_matched_across_versions() {
     let text = COLOUR;
     let old = compile(text);
     let first = "      - { to: documents_submitted, on: docs.file.uploaded }\n";

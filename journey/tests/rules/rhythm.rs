@@ -35,7 +35,7 @@ fn a_repeat_fires_in_its_rhythm_at_most_so_often() {
 }
 
 #[test]
-fn a_repeat_that_missed_several_fires_once_and_goes_on_in_its_rhythm() {
+fn a_repeat_that_missed_rounds_fires_once_and_keeps_its_schedule() {
     // Three rounds come due during the hold.
     check(
         &stage(
@@ -123,7 +123,7 @@ fn a_repeat_by_the_calendar_counts_from_its_begin() {
 }
 
 #[test]
-fn a_repeat_by_the_calendar_that_missed_several_goes_on_in_its_rhythm() {
+fn a_calendar_repeat_that_missed_rounds_keeps_its_schedule() {
     let journey = stage(
         "    repeat: [{ every: { days: 2 }, do: [{ log: { text: again } }] }]\n    transitions: [{ to: end, on: a.up }]",
     );

@@ -5,7 +5,7 @@ use crate::time::stage;
 use sojourn_journey::why::Waiting;
 
 #[test]
-fn what_time_has_satisfied_waits_for_its_condition_alone() {
+fn a_fired_trigger_waits_only_for_its_condition() {
     for trigger in [
         "after: 1d",
         r#"at: "timestamp('2026-01-06T08:00:00Z')""#,
@@ -131,7 +131,7 @@ fn why_says_that_a_number_came_as_a_text() {
 
 /// An earlier release could leave a completed pattern untaken although its condition had become true.
 #[test]
-fn an_execution_that_was_left_behind_goes_on_with_its_next_signal() {
+fn a_missed_transition_is_taken_on_the_next_signal() {
     use crate::helper::{at, compile, signal};
     use sojourn_journey::decide::{Input, Moment, decide};
     use sojourn_journey::execution::{Fact, Timer, TimerKind};

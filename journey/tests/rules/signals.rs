@@ -442,7 +442,7 @@ fn a_signal_moves_each_of_several_journeys_once() {
 }
 
 #[test]
-fn what_an_execution_knows_has_a_limit() {
+fn execution_state_has_a_size_limit() {
     let names: Vec<String> = (0..20).map(|n| format!("Big.Thing.f{n} == 1")).collect();
     let journey = format!(
         "journey: j\nentry: [{{ on: a.start }}]\nstages:\n  - stage: one\n    transitions: [{{ to: end, when: '{}' }}]\n  - stage: end\n    end: done\n",
@@ -488,7 +488,7 @@ fn nested(levels: usize) -> String {
 }
 
 #[test]
-fn what_nests_too_deep_is_not_taken_but_reported() {
+fn deeply_nested_values_are_rejected_and_reported() {
     let journey = r#"
 journey: j
 entry: [{ on: a.start }]

@@ -130,7 +130,7 @@ stages:
 }
 
 #[test]
-fn why_names_the_ways_out_what_holds_and_what_has_never_arrived() {
+fn why_lists_transitions_conditions_and_missing_values() {
     let journey = r#"
 journey: j
 entry: [{ on: a.start }]

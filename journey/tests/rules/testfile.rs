@@ -151,7 +151,7 @@ fn a_test_file_expects_facts_kept_values_the_goal_and_incidents() {
 }
 
 #[test]
-fn a_test_file_that_is_none_is_refused_with_the_place() {
+fn an_invalid_test_file_is_refused_with_a_location() {
     let compiled = compile(TWO);
     let table = [
         ("tests: [", "", 1),

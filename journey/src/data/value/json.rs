@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_json_or_too_large_is_named() {
+    fn invalid_json_and_oversized_values_are_reported() {
         let deep = "[".repeat(MAX_JSON_DEPTH + 1) + &"]".repeat(MAX_JSON_DEPTH + 1);
         let cases: &[(&[u8], &str)] = &[
             (b"", "EOF"),

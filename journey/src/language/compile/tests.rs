@@ -366,7 +366,7 @@ fn a_problem_within_an_expression_is_reported_where_it_is() {
 }
 
 #[test]
-fn what_is_empty_or_in_the_wrong_place_is_reported_where_it_is() {
+fn empty_and_misplaced_values_are_reported_with_their_location() {
     let head = "journey: j\nentry: [{ on: a.b }]\n";
     let stage = |inside: &str| {
         format!("{head}stages:\n - {{ stage: x, {inside} }}\n - {{ stage: y, end: done }}")

@@ -163,7 +163,7 @@ fn expect(cases: &[(&str, &str)]) {
 }
 
 #[test]
-fn names_stand_for_what_is_known() {
+fn names_resolve_to_values_in_scope() {
     expect(&[
         ("signal.id", "\"s1\""),
         ("signal.type", "\"Books.Invoice.updated\""),
@@ -191,7 +191,7 @@ fn names_stand_for_what_is_known() {
 }
 
 #[test]
-fn what_never_arrived_is_unknown_and_named() {
+fn missing_values_are_unknown_and_listed() {
     expect(&[
         (
             "Desk.Department.Status == \"Active\"",
@@ -387,7 +387,7 @@ fn operators_and_functions() {
 }
 
 #[test]
-fn what_is_no_expression_is_refused() {
+fn invalid_expressions_are_refused() {
     let long = format!("\"{}\"", "x".repeat(MAX_SOURCE));
     let parts = format!("[{}]", ["1"; MAX_NODES].join(","));
     let deep = format!("{}1{}", "(".repeat(200), ")".repeat(200));

@@ -120,7 +120,7 @@ fn where_executions_come_and_stay() {
 }
 
 #[test]
-fn what_can_never_be_first() {
+fn preempted_rules_are_reported() {
     let with = |ways: &str| {
         format!(
             "{ENTRY}exit: [{{ on: gone.for.good }}]\nstages:\n - stage: x\n   transitions: [{ways}]\n - {{ stage: y, end: done }}"
@@ -287,7 +287,7 @@ fn names_that_nothing_provides() {
 }
 
 #[test]
-fn a_signal_is_asked_for_where_there_is_none() {
+fn reading_an_unavailable_signal_is_reported() {
     let with = |head: &str, inside: &str| {
         format!("{ENTRY}{head}\nstages:\n - stage: x\n   {inside}\n - {{ stage: y, end: done }}")
     };

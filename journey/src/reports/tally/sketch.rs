@@ -117,7 +117,7 @@ mod tests {
 
     /// Offline reports must agree with the server's.
     #[test]
-    fn it_ranks_as_the_report_of_a_simulation_does() {
+    fn quantiles_agree_with_the_simulator() {
         for count in [0, 1, 2, 3, 10, 11] {
             let (mut sketch, mut exact) = (Sketch::default(), Durations::default());
             // The sketch is exact below 512 µs, where each value has its own bucket.
