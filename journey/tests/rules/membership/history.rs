@@ -1,0 +1,90 @@
+//! Membership when history is imported, incomplete or expired.
+
+use super::*;
+
+#[test]
+fn a_contact_is_known_since_their_first_import() {
+    let mut world = World::new(&[]);
+    for (when, plan) in [("0s", FREE), ("20d", PRO)] {
+        world.step(when, "wait");
+        send(&mut world, plan, |signal| {
+            (signal.kind, signal.source) = (IMPORTED.into(), IMPORT_SOURCE.into());
+        });
+    }
+    put(&mut world, IS_DORMANT);
+    assert!(is_member(&world));
+}
+
+#[test]
+fn two_incomplete_counts_admit_nobody() {
+    let mut world = world(IS_PRO);
+    world.simulation.set_level(9);
+    world.step("0s", &FREE.replace("crm.updated", "shop.order"));
+    send_from_device(&mut world, &FREE.replace("crm.updated", "shop.order"));
+    world.step("1h", "shop.order");
+    world.step("2h", "wait");
+    merge(&mut world);
+    world.step("1d", "wait");
+    // Two orders are visible, and the condition would also hold for very many, but the customer has three.
+    let when = "count(shop.order, 10d) > 5 || count(shop.order, 20d) < 3";
+    put(&mut world, when);
+    assert!(matches!(verdict(&world), Verdict::Unknown(_)));
+}
+
+#[test]
+fn a_period_that_is_added_after_retention_waits_from_the_cut() {
+    let mut world = world(IS_PRO);
+    world.step("0s", FREE);
+    let (mut customer, now) = (customer(&world).clone(), at("100d"));
+    let audiences = world.simulation.audiences().with(audience(IS_DORMANT), now);
+    let mut fill = audiences.fill(&customer);
+    fill.cut_at(at("95d"));
+    audiences.catch_up(&mut customer, fill, now);
+    assert!(!customer.audiences.is_member(Key::of("a"), now));
+    assert_eq!(customer.audiences.due(), Some(at("109d")));
+}
+
+#[test]
+fn a_join_is_quiet_if_it_only_closes_a_gap_in_the_history() {
+    const FEW: &str = "count(shop.order, 200d) < 2";
+    let save = |when: &str, revision: u64, at: Time| {
+        let saved = Saved {
+            audience: audience(when),
+            revision,
+            at,
+            is_heard: true,
+        };
+        Audiences::new(vec![saved], DateEntries::default(), None)
+    };
+    for (when, edit, is_announced) in [
+        (FEW, None, false),
+        (FEW, Some("count(shop.order, 150d) < 2"), false),
+        ("sum(shop.order, 200d, signal.data.n) < 9", None, false),
+        (
+            "!happened(shop.order, 200d, signal.data.n > 9)",
+            None,
+            false,
+        ),
+        // The time of the last order survives, so this customer is known to lapse on day 205.
+        ("!happened(shop.order, 200d)", None, true),
+    ] {
+        let mut world = world(IS_PRO);
+        world.step("0s", FREE);
+        let (mut customer, now) = (customer(&world).clone(), at("100d"));
+        let mut audiences = save(when, 1_000, now);
+        let mut fill = audiences.fill(&customer);
+        fill.add_expired("shop.order", at("5d"));
+        audiences.catch_up(&mut customer, fill, now);
+        assert!(!customer.audiences.is_member(Key::of("a"), now), "{when}");
+
+        let now = at("206d");
+        if let Some(edit) = edit {
+            audiences = save(edit, 1_001, now);
+        }
+        let fill = audiences.fill(&customer);
+        audiences.catch_up(&mut customer, fill, now);
+        let entry = customer.audiences.get(Key::of("a")).expect(when);
+        assert!(entry.member, "{when}");
+        assert_eq!(entry.is_pending(), is_announced, "{when}");
+    }
+}

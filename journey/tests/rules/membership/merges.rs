@@ -1,0 +1,119 @@
+//! Membership after merges and unlinks.
+
+use super::*;
+
+/// Two customers with one order each, in an audience that needs two.
+fn two_halves() -> World {
+    let mut world = world("count(shop.order, 30d) >= 2");
+    world.step("0s", "shop.order");
+    send_from_device(&mut world, "shop.order");
+    check(&mut world, &[("3d", "wait", false)]);
+    world
+}
+
+#[test]
+fn a_merge_adds_measures_and_is_announced_only_if_a_live_signal_causes_it() {
+    let mut live = two_halves();
+    check(
+        &mut live,
+        &[
+            ("3d", "app.login and=device:d1", true),
+            ("4d", "wait", true),
+        ],
+    );
+    assert_eq!(notices(&live), ["joined 3d1m"]);
+    assert_eq!(live.simulation.member_counts(), [("a".to_owned(), 1)]);
+
+    let quiet: [fn(&mut World); 3] = [
+        merge,
+        |world| import(world, "app.login and=device:d1"),
+        |world| send(world, "app.login and=device:d1 at=-2d", |_| {}),
+    ];
+    for merge in quiet {
+        let mut world = two_halves();
+        merge(&mut world);
+        assert_eq!(
+            (is_member(&world), cause(&world)),
+            (true, Some(Cause::Merge))
+        );
+        assert_quiet(&mut world);
+    }
+}
+
+#[test]
+fn a_merge_keeps_a_pending_notice_only_if_it_still_holds() {
+    let mut holds = world(IS_PRO);
+    holds.step("0s", FREE);
+    holds.step("10s", "wait");
+    send_from_device(&mut holds, PRO);
+    merge(&mut holds);
+    check(&mut holds, &[("1h", "wait", true)]);
+    assert_eq!(notices(&holds), ["joined 1m10s"]);
+
+    let mut overtaken = world(IS_PRO);
+    send_from_device(&mut overtaken, PRO);
+    overtaken.step("10s", FREE);
+    merge(&mut overtaken);
+    assert_quiet(&mut overtaken);
+}
+
+#[test]
+fn merging_two_members_announces_nothing_and_counts_one() {
+    let mut world = world(IS_PRO);
+    world.step("0s", PRO);
+    send_from_device(&mut world, PRO);
+    assert_eq!(world.simulation.member_counts(), [("a".to_owned(), 2)]);
+    check(
+        &mut world,
+        &[
+            ("1h", "app.login and=device:d1", true),
+            ("2h", "wait", true),
+        ],
+    );
+    assert_eq!(notices(&world), ["joined 1m", "joined 1m"]);
+    assert_eq!(world.simulation.member_counts(), [("a".to_owned(), 1)]);
+}
+
+#[test]
+fn a_count_that_is_added_after_a_merge_has_the_signals_of_both_records_once() {
+    let mut world = world(IS_PRO);
+    let order = FREE.replace("crm.updated", "shop.order");
+    world.step("0s", &order);
+    send_from_device(&mut world, &order);
+    merge(&mut world);
+    // This row has the ID of the device's order.
+    import(&mut world, &order);
+    put(&mut world, "count(shop.order, 10d) == 2");
+    assert_eq!(verdict(&world), Verdict::Member);
+}
+
+#[test]
+fn at_level_9_a_count_that_is_added_after_a_merge_waits_for_the_signals_that_it_cannot_see() {
+    let mut world = world(IS_PRO);
+    world.simulation.set_level(9);
+    world.step("0s", FREE);
+    world.step("20d", "wait");
+    send_from_device(&mut world, &FREE.replace("crm.updated", "shop.order"));
+    merge(&mut world);
+    world.step("21d", "wait");
+    put(&mut world, "count(shop.order, 10d) < 1");
+    assert!(matches!(verdict(&world), Verdict::Unknown(_)));
+    check(&mut world, &[("29d", "wait", false), ("31d", "wait", true)]);
+    put(&mut world, "happened(shop.order, 20d)");
+    assert!(
+        is_member(&world),
+        "the time of the last signal survives a merge"
+    );
+}
+
+#[test]
+fn an_unlinked_customer_takes_their_signals_with_them() {
+    let mut world = two_halves();
+    merge(&mut world);
+    world.simulation.unlink(&device()).expect("it is linked");
+    assert!(!is_member(&world));
+    assert_eq!(world.simulation.audiences_of(&device()), [""; 0]);
+    assert_quiet(&mut world);
+    send_from_device(&mut world, "shop.order");
+    assert_eq!(world.simulation.audiences_of(&device()), ["a"]);
+}
