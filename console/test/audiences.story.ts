@@ -427,7 +427,7 @@ test(
     await user.link("Create an audience").click();
     await enter(page, "Name", "VIP");
     const members = async () =>
-      (await page.getByRole("link", { name: /@example/ }).allInnerTexts())
+      (await page.getByRole("listitem").filter({ hasText: "@example" }).allInnerTexts())
         .map((text) => text.split("@")[0])
         .toSorted()
         .join(" ");

@@ -114,3 +114,8 @@ test.each([
   const [type, all] = [typeOfSample({ kind, example }, false), Object.keys(operators) as Operator[]];
   expect(printCondition(editRow({ ...blankRow, value: "10115" }, { field: "customer.x" }, type, all))).toBe(source);
 });
+
+test("digits are compared as text, unless the row already compares them as a number", () => {
+  const edited = (value: string) => printCondition(editRow(row({ value }), { value: "1067" }, "digits", []));
+  expect(["", "150"].map(edited)).toEqual(['customer.x == "1067"', "customer.x == 1067"]);
+});

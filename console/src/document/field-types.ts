@@ -1,5 +1,6 @@
 /** The type of a condition's field, which decides the row's operators and how its value is written. */
 import { type Operator, type Row, isNumber, operandOf } from "./condition";
+import { isAmbiguous } from "./condition-edit";
 import { dateOperators } from "./date-tests";
 
 /** `texts` and `numbers` are lists. `digits` is text that an audience can also read as a number. */
@@ -33,6 +34,7 @@ export function typeOfSample(
   if (kind === "number" || kind === "boolean") return kind;
   if (kind === "list") return /^\[-?\d/.test(example) ? "numbers" : "texts";
   if (kind !== "text") return undefined;
+  if (lenient && /^-?\d+\.\d\d$/.test(example)) return "number";
   if (lenient && isNumber(example)) return "digits";
   if (lenient && /^(?:true|false)$/i.test(example)) return "boolean";
   return DATE.test(example) ? "date" : "text";
@@ -46,6 +48,8 @@ export function editRow(row: Row, parts: Partial<Row>, type: FieldType | undefin
   const [before, after] = [operandOf(row.operator), operandOf(next.operator)];
   const isTime = [before, after].some((operand) => operand === "day" || operand === "duration");
   if ((isTime && before !== after) || (after === "number" && !isNumber(next.value))) next.value = "";
-  if (type && type !== "digits") next.asText = type === "text" || type === "texts" || type === "date";
+  // As a number, the postcode 1067 would equal 01067. But a row that already compares digits as a number may be about amounts.
+  const isDecided = type === "digits" && next.field === row.field && isAmbiguous(row);
+  if (type && !isDecided) next.asText = !["number", "numbers", "boolean"].includes(type);
   return next;
 }

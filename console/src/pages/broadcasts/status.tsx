@@ -70,9 +70,9 @@ export function ContentRows({ workspace, content, zone }: { workspace: string; c
       </dd>
       {resendOf !== "" && (
         <>
-          <dt>Only</dt>
+          <dt>Did not open</dt>
           <dd>
-            Those who did not open <Link to={{ page: "broadcasts", name: resendOf }}>{broadcastTitle(resendOf)}</Link>
+            <Link to={{ page: "broadcasts", name: resendOf }}>{broadcastTitle(resendOf)}</Link>
           </dd>
         </>
       )}
