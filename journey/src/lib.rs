@@ -61,6 +61,7 @@
 //!     attributes: BTreeMap::new(),
 //!     history: false,
 //!     trace: None,
+//!     address_time: None,
 //! };
 //! let customer = Customer::new(ann.clone());
 //!
