@@ -269,6 +269,9 @@ impl Store {
         let high = record_key(shard, customer, u64::MAX);
         // The value that contains `from` may start earlier.
         let before = self.faults.reading(DOING, || {
+            if from == 0 {
+                return Ok(None);
+            }
             let mut values = self
                 .records
                 .range(first..=record_key(shard, customer, from));

@@ -208,7 +208,12 @@ pub(crate) fn decisions(
     skipped: &[u32],
     mut visit: impl FnMut(u64, Decision) -> bool,
 ) -> Result<(), ReadError> {
-    read::records_while(context, hash, from.max(record.first_index), |stored| {
+    // Starting at 0 saves a backward seek.
+    let from = if from > record.first_index { from } else { 0 };
+    read::records_while(context, hash, from, |stored| {
+        if stored.index < record.first_index {
+            return Ok(true);
+        }
         let decision = Decision::decode(&wire::without(&stored.bytes, skipped))?;
         let is_last = Some(decision.id) == record.last;
         let is_ours =
