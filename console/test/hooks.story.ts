@@ -68,7 +68,7 @@ test("a sign-up form's HTML takes a visitor to the thank-you page", async () => 
   const thanks = `${inject("server")}/health`;
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/form-${run}/hooks`);
-  await user.click(user.button("New sign-up form…"));
+  await user.click(user.button("New form…"));
   await user.type("signup");
   await user.page.getByLabel("Thank-you page").fill(thanks);
   await user.page.getByLabel("Fields besides email").fill("first_name");

@@ -166,7 +166,7 @@ fn every_link_leads_somewhere() {
         let folder = root.join(&name).parent().expect("a folder").to_owned();
         for link in prose.split("](").skip(1) {
             let target = link.split(')').next().unwrap_or_default();
-            if ["http", "#", "unsubscribe:", "picture:"]
+            if ["http", "#", "unsubscribe:", "subscribe:", "picture:"]
                 .iter()
                 .any(|start| target.starts_with(start))
             {
