@@ -43,7 +43,7 @@ suppress:
           && body.affected_values.exists(v, v.record_id == item.id && v.values.Email_Opt_Out in [true, "true"])
           ? "unsubscribed" : null
 add:
-  values: body.affected_values.filter(v, v.record_id == item.id)[0].values
+  values: 'body.affected_values == null ? null : body.affected_values.filter(v, v.record_id == item.id)[0].values'
 # A deal's events also reach the contact that an earlier or later event names.
 link:
   - { record: deal, id: 'item.event.startsWith("deal.") ? item.id : null' }
@@ -63,7 +63,7 @@ person:
     - 'item.event.matches("^(lead|contact)[.]") && item.lead_id != null && string(item.lead_id).matches("^[A-Za-z0-9_]+$") ? item.lead_id : null'
     - 'item.module == "Leads" || item.event == "lead.converted" ? item.id : null'
     - item.Converted_Contact.id
-    - body.affected_values.filter(v, v.record_id == item.id)[0].values.Converted_Contact.id
-  email: 'item.module in ["Contacts", "Leads"] ? body.affected_values.filter(v, v.record_id == item.id)[0].values.Email : null'
+    - 'body.affected_values == null ? null : body.affected_values.filter(v, v.record_id == item.id)[0].values.Converted_Contact.id'
+  email: 'item.module in ["Contacts", "Leads"] && body.affected_values != null ? body.affected_values.filter(v, v.record_id == item.id)[0].values.Email : null'
   copied: item.event.startsWith("deal.")
   as_of: [item.modified_time, item.Modified_Time]

@@ -50,6 +50,7 @@
   one: [zoho_crm_id=%2, zoho_crm_id=%1]
   events:
     - { event: lead.created, module: Leads, id: "%1", email: new%@example.org }
+    - { module: Leads, operation: update, ids: ["%1"], server_time: 1772445601000, affected_values: null }
     - { event: lead.converted, id: "%1", contact_id: "%2" }
 - preset: zendesk
   one: [zendesk_id=%1, zendesk_id=%2]
