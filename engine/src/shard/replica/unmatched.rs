@@ -79,3 +79,80 @@ pub(super) fn note(
         history.unmatched(Note { index, sub, bytes });
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use prost::Message;
+    use sojourn_journey::event::{Event, EventKind};
+    use sojourn_journey::identifier::Origin;
+    use sojourn_proto::{stored, v1};
+
+    #[test]
+    fn rows_are_written_exactly_as_prost_writes_them() {
+        let customer = Some(v1::Identifier {
+            name: "id".into(),
+            value: "ann".into(),
+        });
+        let message = stored::Decision {
+            id: Some(stored::DecisionId::default()),
+            workspace: "shop".into(),
+            customer: customer.clone(),
+            at: 9,
+            occurred: -1,
+            cause: Some(stored::Cause {
+                cause: Some(Cause::Release(stored::ReleaseCause::default())),
+            }),
+            ..Default::default()
+        };
+        let decision = Decision::decode(&message.encode_to_vec().into()).unwrap();
+        let key = decision.customer.clone();
+        let what = EventKind::Started {
+            journey: "cart".into(),
+            version: 3,
+            customer: key.clone(),
+            instance: Some("a".into()),
+            run: 2,
+            stage: "open".into(),
+        };
+        let start = Event {
+            number: 0,
+            at: decision.at,
+            occurred: decision.at,
+            what,
+        };
+        let mut execution = Execution::begin(&start).unwrap();
+        execution.origin = Some(Box::new(Origin { key, run: 1 }));
+        let row = || Unmatched {
+            kind: "web.viewed",
+            execution: Arc::new(execution.clone()),
+            waited: Some(("s1".into(), "web".into())),
+        };
+        let mut history = Waiting::default();
+        note(&mut history, &decision, (300, 4), &[row(), row()]);
+
+        let expected = stored::UnmatchedSignal {
+            index: 300,
+            sub: 4,
+            workspace: "shop".into(),
+            customer: customer.clone(),
+            r#type: "web.viewed".into(),
+            journey: "cart".into(),
+            instance: Some("a".into()),
+            run: 2,
+            version: 3,
+            stage: "open".into(),
+            at: 9,
+            occurred: -1,
+            signal_id: "s1".into(),
+            source: "web".into(),
+            origin: Some(stored::Origin {
+                key: customer,
+                run: 1,
+            }),
+        };
+        let written = history.unmatched_before((301, 0), 10);
+        let written = Vec::from_iter(written.iter().map(|row| row.bytes.to_vec()));
+        assert_eq!(written, vec![expected.encode_to_vec(); 2]);
+    }
+}
