@@ -1,9 +1,12 @@
 //! The protobuf codec of all services. Unlike tonic-prost's, it checks the length of lists before decoding a request, and
 //! reports a malformed message as the sender's error, with the field named, rather than as `INTERNAL`.
 
+mod acks;
+
 use crate::list_limits;
 use bytes::{Buf, BufMut, Bytes};
 use prost::{Message, Name};
+use std::any::Any;
 use std::marker::PhantomData;
 use tonic::Status;
 use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
@@ -54,14 +57,17 @@ where
 #[derive(Debug, Clone)]
 pub struct MessageEncoder<T>(PhantomData<T>);
 
-impl<T: Message> Encoder for MessageEncoder<T> {
+impl<T: Message + 'static> Encoder for MessageEncoder<T> {
     type Item = T;
     type Error = Status;
 
     fn encode(&mut self, message: T, buf: &mut EncodeBuf<'_>) -> Result<(), Status> {
         // Growing the vector costs less than the extra pass in which `encode_to_vec` measures the message.
         let mut encoded = Vec::with_capacity(USUAL_BYTES);
-        message.encode_raw(&mut encoded);
+        match (&message as &dyn Any).downcast_ref() {
+            Some(response) => acks::encode(response, &mut encoded),
+            None => message.encode_raw(&mut encoded),
+        }
         buf.put_slice(&encoded);
         Ok(())
     }
