@@ -19,6 +19,8 @@ const BUSY_ROUND: Duration = Duration::from_millis(20);
 const REST: u32 = 49;
 /// Signals have subsided once the backlog is this many times a round's changes, as it is after an import.
 const SUBSIDED: usize = 1_000;
+/// A backlog of up to this many customers is left to the next query, so that light traffic does not pay for rereading.
+const SMALL_BACKLOG: usize = 1_024;
 
 struct Indexer {
     api: Arc<ApiContext>,
@@ -75,6 +77,9 @@ impl Indexer {
             if tables.unread().is_some() && !tables.has_failed {
                 behind.push((shard, indexes.clone()));
             }
+        }
+        if stale <= SMALL_BACKLOG {
+            behind.retain(|(_, indexes)| indexes.tables.lock().uncovered().is_some());
         }
         *self.status.lock() = (built, bytes);
         if behind.is_empty() || bytes >= self.max_bytes {
