@@ -12,7 +12,7 @@ use sojourn_journey::decide::{Gate, Moment, PANICKED, skip};
 use sojourn_journey::event::{Event, EventKind};
 use sojourn_journey::evolve::evolve;
 use sojourn_journey::execution::Execution;
-use sojourn_journey::plan::{Catalog, JourneyState};
+use sojourn_journey::plan::JourneyState;
 use sojourn_journey::receipt::Fate;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -61,7 +61,10 @@ impl AwakeCustomer {
         let Some(version) = version else {
             return Ok((refused(key, "it is not in memory".into()), None));
         };
-        let Some(compiled) = context.workspace.version(&key.journey, version) else {
+        let journey = context.workspace.journeys.get(&key.journey);
+        let compiled =
+            journey.and_then(|journey| journey.versions.get(&version)?.compiled.clone().ok());
+        let (Some(journey), Some(compiled)) = (journey, compiled) else {
             let reason = format!("version {version} cannot be compiled by this build of Sojourn");
             return Ok((refused(key, reason), None));
         };
@@ -80,7 +83,7 @@ impl AwakeCustomer {
                     .is_some_and(|e| quota::can_wait(context.input, e))
             })
             .map(|allowance| allowance.reserve_move(context.moment.at));
-        let gate = match context.workspace.state(&key.journey) {
+        let gate = match journey.state {
             JourneyState::Dropped => Gate::Dropped,
             JourneyState::Held => Gate::Held,
             _ if matches!(reservation, Some(None)) => Gate::Held,

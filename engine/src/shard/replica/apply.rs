@@ -14,7 +14,7 @@ use crate::history::stream_index::workspace_hash;
 use crate::linking;
 use crate::shard::census::findings;
 use crate::shard::customer::{CustomerState, Quarantine, Recent, Slot, idle_since, unpack};
-use crate::shard::decision::{Decision, DecisionPart};
+use crate::shard::decision::{Decision, DecisionPart, Outcome};
 use crate::shard::state::{ShardState, Verdict};
 use bytes::Bytes;
 use prost::Message;
@@ -110,7 +110,15 @@ pub fn apply(
         }
     };
     let mut notes = Notes::default();
-    change_customer(&mut counters, &mut notes, customer, decision, index);
+    let outcome = decision.outcome.as_ref();
+    change_customer(
+        &mut counters,
+        &mut notes,
+        customer,
+        decision,
+        outcome,
+        index,
+    );
     counters.count_waiting(
         &decision.workspace,
         &awaited,
@@ -233,10 +241,10 @@ fn change_customer<'a>(
     notes: &mut Notes<'a>,
     to: &mut CustomerState,
     decision: &'a Decision,
+    outcome: Option<&Outcome>,
     index: u64,
 ) {
     // A quarantined execution never changes, whatever its events are.
-    let outcome = decision.outcome.as_ref();
     let outcome = outcome.filter(|_| to.quarantined.is_empty());
     #[cfg(debug_assertions)]
     let evolved = outcome.is_some().then(|| evolved(to, decision, index));
@@ -264,8 +272,11 @@ fn change_customer<'a>(
         };
         let place = to.executions.iter().position(is_it);
         let before = place.map(|i| &to.executions[i]);
-        counters.count(&decision.workspace, before.map(|b| &**b), &part.events);
-        if let Some(counted) = counted {
+        let is_unmatched = matches!(part.events.as_slice(), [only] if matches!(only.what, EventKind::Unmatched { .. }));
+        if !is_unmatched {
+            counters.count(&decision.workspace, before.map(|b| &**b), &part.events);
+        }
+        if !is_unmatched && let Some(counted) = counted {
             let before = before.map(|b| &**b);
             counters.count_agreed(&decision.workspace, before, &part.events);
             // Decisions have `hourly` from level 9.
@@ -346,12 +357,8 @@ fn left(decision: &Decision) -> Option<Arc<Execution>> {
 #[cfg(debug_assertions)]
 fn evolved(before: &CustomerState, decision: &Decision, index: u64) -> CustomerState {
     let mut state = before.clone();
-    let decision = Decision {
-        outcome: None,
-        ..decision.clone()
-    };
     let (mut counters, mut notes) = (Tally::default(), Notes::default());
-    change_customer(&mut counters, &mut notes, &mut state, &decision, index);
+    change_customer(&mut counters, &mut notes, &mut state, decision, None, index);
     state
 }
 
