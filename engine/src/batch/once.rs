@@ -2,10 +2,9 @@
 //! address that it was assigned. A mark then ties its email to that address, so no merge or address change can add a copy.
 
 use super::mark::Subject;
-use super::recipients::Recipients;
 use crate::actions::gate::email_address;
 use crate::catalog::WorkspaceView;
-use sojourn_journey::broadcast::{CHANGED_RECIPIENT, SHARED_ADDRESS, of_journey};
+use sojourn_journey::broadcast::{CHANGED_RECIPIENT, SHARED_ADDRESS, journey_name, of_journey};
 use sojourn_journey::customer::Customer;
 use sojourn_proto::stored::{BatchAnswer, CatalogBroadcast};
 use sojourn_proto::v1::BatchOutcome;
@@ -27,7 +26,7 @@ pub fn address_hash(customer: &Customer) -> Option<u64> {
 }
 
 /// The subject of a customer's current address, if the broadcast goes to each address once. It is marked as done for the
-/// member who gets the email, and as skipped for those who share the address.
+/// member who gets the email.
 pub(crate) fn subject(broadcast: &CatalogBroadcast, customer: &Customer) -> Option<Subject> {
     let address = is_once_per_address(broadcast).then(|| address_hash(customer))??;
     Some(Subject::hashed(broadcast.batch, address))
@@ -39,22 +38,34 @@ pub(crate) fn has_moved(broadcast: &CatalogBroadcast, customer: &Customer) -> bo
         .is_some_and(|address| address.outcome(customer) != Some(BatchOutcome::Done))
 }
 
-/// Whether a chosen or excluded audience asks about a broadcast that assigned the customer's address to another member. Only that member's
-/// record shows what the address received and opened, so only they can qualify for a follow-up.
-pub fn was_represented(
-    space: &WorkspaceView,
-    recipients: Recipients<'_>,
-    customer: &Customer,
-) -> bool {
-    recipients
-        .audiences()
-        .filter_map(|name| space.audiences.get(name))
-        .any(|saved| {
-            let quoted = saved.audience.when.source.split(['"', '\'']);
-            quoted
-                .filter_map(|text| subject(space.broadcasts.get(of_journey(text)?)?, customer))
-                .any(|address| address.outcome(customer) == Some(BatchOutcome::Skipped))
-        })
+/// Whether an audience looks for those who missed a broadcast, or did not react to it, and this customer entered that
+/// broadcast. Only their record then shows what their address received.
+pub(super) fn follows_up(space: &WorkspaceView, audience: &str, customer: &Customer) -> bool {
+    let has_entered = |broadcast: &CatalogBroadcast| {
+        let journey = journey_name(&broadcast.name);
+        customer.runs.iter().any(|run| run.journey == journey)
+            || customer.archived(broadcast.batch, &journey).is_some()
+    };
+    let source = space
+        .audiences
+        .get(audience)
+        .map_or("", |saved| saved.audience.when.source.as_str());
+    let negated = source.split('!').skip(1).filter_map(|rest| {
+        rest.trim_start_matches([' ', '('])
+            .strip_prefix("happened(")?
+            .split(')')
+            .next()
+    });
+    let mut names = negated.flat_map(|call| call.split(['"', '\'']).skip(1).step_by(2));
+    names.any(|name| match of_journey(name) {
+        Some(name) => space
+            .broadcasts
+            .get(name)
+            .is_some_and(|one| has_entered(one)),
+        None => space.broadcasts.values().any(|one| {
+            one.content.iter().any(|content| content.template == name) && has_entered(one)
+        }),
+    })
 }
 
 /// Says that a record was assigned an address. It never equals the record's hash, and keeps only 31 bits of the address's.

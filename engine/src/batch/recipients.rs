@@ -1,5 +1,6 @@
 //! Decides whom an enrolment or a broadcast is for. Reviews, lists, entries and the check before sending all ask here.
 
+use super::once;
 use crate::catalog::WorkspaceView;
 use crate::limits;
 use crate::messages::{events_of, fold};
@@ -32,7 +33,7 @@ pub struct Recipients<'a> {
 pub struct Choice {
     /// They belong on the list.
     pub is_listed: bool,
-    /// They are excluded or have read the original, so a broadcast that goes to each address once avoids theirs.
+    /// They are excluded or need no follow-up, so a broadcast that goes to each address once avoids theirs.
     pub bars_address: bool,
 }
 
@@ -130,6 +131,12 @@ impl<'a> Recipients<'a> {
             choice = self.by_messages(shard.view().workspace_or_empty(&record.workspace), events);
         }
         choice.bars_address |= self.excludes(&record.customer, now);
+        choice.bars_address |= !choice.is_listed
+            && once::follows_up(
+                shard.view().workspace_or_empty(&record.workspace),
+                self.audience,
+                &record.customer,
+            );
         Ok(choice)
     }
 

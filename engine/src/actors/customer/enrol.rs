@@ -12,7 +12,7 @@ use crate::linking::Answer;
 use crate::messages;
 use crate::request::{Input, Reply};
 use crate::shard::customer::CustomerState;
-use sojourn_journey::broadcast::{Exclusion, SHARED_ADDRESS, TOO_LATE};
+use sojourn_journey::broadcast::{Exclusion, TOO_LATE};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::identifier::ExecutionId;
@@ -77,9 +77,6 @@ impl AwakeCustomer {
             .filter(|broadcast| once::is_once_per_address(broadcast))?
             .batch;
         let address = once::address_hash(customer)?;
-        if once::was_represented(space, Recipients::of_batch(space, enrol), customer) {
-            return Some(SHARED_ADDRESS);
-        }
         let state = self.context.state.lock();
         let choices = state.batches.get(batch).map(|list| list.choices.clone());
         once::exclusion(&choices.unwrap_or_default(), self.me.hash, address)
@@ -102,13 +99,11 @@ impl AwakeCustomer {
         let Some(customer) = member.map(|record| record.customer.clone()) else {
             return Ok(());
         };
-        let shared = once::subject(broadcast, &customer).filter(|_| why == SHARED_ADDRESS);
-        let marks = shared
-            .into_iter()
-            .chain([listed])
-            .map(|subject| subject.mark(BatchOutcome::Skipped));
         let cause = messages::left_out(broadcast, &customer, why);
-        let draft = with_marks(self.draft(cause, customer), marks.collect());
+        let draft = with_marks(
+            self.draft(cause, customer),
+            vec![listed.mark(BatchOutcome::Skipped)],
+        );
         self.propose_own(sent.clone(), draft)
     }
 

@@ -14,7 +14,7 @@ use sojourn_engine::owner::Shard;
 use sojourn_engine::past::with_activity;
 use sojourn_engine::shard::customer::CustomerState;
 use sojourn_engine::shard::read::ReadError;
-use sojourn_journey::broadcast::{Exclusion, SHARED_ADDRESS, Schedule};
+use sojourn_journey::broadcast::{Exclusion, Schedule};
 use sojourn_journey::compiled::Compiled;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::Moment;
@@ -207,14 +207,6 @@ impl<'a> Broadcast<'a> {
             Err(Exclusion::Excluded.into())
         } else if let Some(why) = self.schedule.exclusion(customer, member.at) {
             Err(why.into())
-        } else if self.content.once_per_address
-            && once::was_represented(
-                member.shard.view().workspace_or_empty(member.workspace),
-                Recipients::of(self.record),
-                customer,
-            )
-        {
-            Err(Refusal::new("shared_address", SHARED_ADDRESS))
         } else if active.count() >= ACTIVE_EXECUTIONS {
             let why = Obstacle::TooManyExecutions;
             Err(Refusal::new(why.code(), why.reason()))

@@ -24,12 +24,6 @@ use sojourn_proto::v1;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-/// Addresses are compared when members enter, which can be a day before their local time.
-fn address_warning(content: &v1::BroadcastContent) -> Option<String> {
-    let text = "an address can get a second copy if a member changes to it while waiting for their local time";
-    (content.local && content.once_per_address).then(|| text.to_owned())
-}
-
 fn check_name(name: &str) -> Result<(), Status> {
     if broadcast::is_valid_name(name) {
         return Ok(());
@@ -148,7 +142,7 @@ async fn prepare(
     let warnings = warnings
         .map(|warning| warning.message)
         .chain(resend_warning);
-    Ok((record, warnings.chain(address_warning(content)).collect()))
+    Ok((record, warnings.collect()))
 }
 
 pub(super) async fn preview(
@@ -193,9 +187,6 @@ pub(super) async fn send(
     let mut shown = read::one(api, call, &state, found).await?;
     if is_new && api.actions.relay_for(space).is_none() {
         shown.note = "no email relay is configured, so its emails will be skipped".to_owned();
-    } else if is_new && shown.note.is_empty() {
-        let warning = request.content.as_ref().and_then(address_warning);
-        shown.note = warning.unwrap_or_default();
     }
     Ok(v1::SendBroadcastResponse {
         broadcast: Some(shown),

@@ -378,26 +378,35 @@ async fn a_shared_address_gets_no_copy_from_a_waiting_email_or_a_follow_up() -> 
     run(&cli, 0, &format!("{SEND} --once-per-address --at-most 5")).await?;
     until_news(&shop.client, "four have entered", |_, c| c.entered == 4).await?;
     add(&shop, 12, "c0@example.org", "").await?;
-    // The merged customer has the newer address, which one of their records was assigned.
+    // The merged customer keeps the address of `--into`, which one of their records was assigned.
     run(&cli, 0, "customer merge crm=14 --into crm=13 --reason test").await?;
     run(&cli, 0, "sending resume").await?;
     sent(&shop.client).await?;
     let got = recipients(&shop.relay);
-    ensure!(got == addresses([0, 4]), "{got:?}");
+    ensure!(got == addresses([0, 3]), "{got:?}");
 
     add(&shop, 12, "c5@example.org", "").await?;
-    let when = "!happened(email.sent, signal.data.journey == 'broadcast.news')";
-    let missed = json!({ "audience": "missed", "when": when }).to_string();
-    shop.client.put_audience(&missed, None, "ann").await?;
+    add(&shop, 15, "c3@example.org", "").await?;
     let again = "broadcast send again --audience missed --template news --once-per-address";
-    let review = cli.json(&words(again)).await?;
-    ensure!(
-        review["reached"] == 1 && by_code(&review["excluded"]) == json!({ "shared_address": 1 }),
-        "{review}"
-    );
-    run(&cli, 0, &format!("{again} --at-most 2 --wait")).await?;
+    for (when, reached) in [
+        (
+            "happened(email.sent, signal.data.journey == 'broadcast.news')",
+            2,
+        ),
+        ("!happened(email.sent, signal.data.template == 'news')", 1),
+        (
+            "!happened(email.sent, signal.data.journey == 'broadcast.news')",
+            1,
+        ),
+    ] {
+        let missed = json!({ "audience": "missed", "when": when }).to_string();
+        shop.client.put_audience(&missed, None, "ann").await?;
+        let review = cli.json(&words(again)).await?;
+        ensure!(review["reached"] == reached, "{when}: {review}");
+    }
+    run(&cli, 0, &format!("{again} --at-most 3 --wait")).await?;
     let got = recipients(&shop.relay);
-    ensure!(got == addresses([0, 4, 5]), "{got:?}");
+    ensure!(got == addresses([0, 3, 5]), "{got:?}");
     Ok(())
 }
 

@@ -180,19 +180,3 @@ async fn broadcasts_that_are_a_day_late_are_dropped() -> Result<()> {
     ensure!(shop.relay.asked().is_empty());
     Ok(())
 }
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn once_per_address_at_a_local_time_warns_about_address_changes() -> Result<()> {
-    let (_shop, cli) = shop(setup(), 1).await?;
-    let at = soon("Asia/Tokyo", 2 * 86_400)?;
-    for (flags, warns) in [
-        ("", false),
-        (" --local", true),
-        (" --local --at-most 1", true),
-    ] {
-        let line = format!("{SEND} --once-per-address --at {at}{flags}");
-        let shown = run(&cli, 0, &line).await?;
-        ensure!(shown.contains("second copy") == warns, "{shown}");
-    }
-    Ok(())
-}
