@@ -42,11 +42,9 @@ impl PageMessages {
             replay(
                 shard,
                 (&of.workspace, of.hash),
-                *self.indexes.end(),
-                |record, decision, events| {
-                    if self.indexes.contains(&record.index) {
-                        self.by_decision.insert(decision.id.to_string(), events);
-                    }
+                self.indexes.clone(),
+                |_, decision, events| {
+                    self.by_decision.insert(decision.id.to_string(), events);
                     true
                 },
             )?;

@@ -137,11 +137,12 @@ impl Page<'_> {
             return messages::replay(
                 replica,
                 (&request.workspace, hash),
-                self.window.up_to,
+                first..=self.window.up_to,
                 |record, decision, events| {
                     self.begin(record.index, record.sub);
-                    let events = events.iter().filter(|_| record.index >= first);
-                    for row in events.filter_map(|event| rows::message(selection, decision, event))
+                    for row in events
+                        .iter()
+                        .filter_map(|event| rows::message(selection, decision, event))
                     {
                         self.push(row, None);
                     }

@@ -10,8 +10,10 @@ pub(crate) use follow::{Follower, decode, may_have_events, replay};
 
 use crate::catalog::WorkspaceView;
 use crate::convert::value::identifier_to;
+use crate::limits;
 use crate::linking::{Answer, Records, Step};
 use crate::request::{CustomerKey, Input, Reply};
+use crate::shard::context::ShardContext;
 use crate::shard::decision::Decision;
 use crate::shard::read::ReadError;
 use prost::Message;
@@ -218,6 +220,17 @@ pub async fn past_of(
         }
     }
     Ok(all)
+}
+
+/// Like [`events_of`], for a shard's owner.
+pub(crate) async fn all_events(
+    shard: &ShardContext,
+    workspace: &str,
+    customer: &Customer,
+) -> Result<Vec<MessageEvent>, ReadError> {
+    let records = shard.remote.records().ok_or(ReadError::Elsewhere)?;
+    let until = Instant::now() + limits::DEADLINE;
+    events_of(&*records, workspace, customer, until).await
 }
 
 /// Combines a customer's events into one record for each message, oldest first.

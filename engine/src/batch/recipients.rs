@@ -2,8 +2,7 @@
 
 use super::once;
 use crate::catalog::WorkspaceView;
-use crate::limits;
-use crate::messages::{events_of, fold};
+use crate::messages::{all_events, fold};
 use crate::past::page;
 use crate::shard::context::ShardContext;
 use crate::shard::customer::CustomerState;
@@ -17,7 +16,6 @@ use sojourn_proto::stored::{CatalogBroadcast, PastRequest};
 use sojourn_proto::v1::batch_operation::Enrol;
 use sojourn_proto::v1::{BroadcastContent, MessageEvent, MessageRecord, MessageStatus};
 use tokio::runtime::Handle;
-use tokio::time::Instant;
 
 /// A choice of customers. The default chooses nobody.
 #[derive(Clone, Copy, Debug, Default)]
@@ -179,16 +177,6 @@ impl<'a> Recipients<'a> {
             bars_address: has_read,
         }
     }
-}
-
-async fn all_events(
-    shard: &ShardContext,
-    workspace: &str,
-    customer: &Customer,
-) -> Result<Vec<MessageEvent>, ReadError> {
-    let records = shard.remote.records().ok_or(ReadError::Elsewhere)?;
-    let until = Instant::now() + limits::DEADLINE;
-    events_of(&*records, workspace, customer, until).await
 }
 
 /// Like [`all_events`], but it blocks, and does not wake a customer who has only one record.

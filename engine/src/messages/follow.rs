@@ -2,7 +2,9 @@
 //! agree with the journeys' message counts.
 
 use super::delivery::{Delivery, SUBJECT_CHARS, is_on_channel};
-use super::{ON_CHANNEL, OWN_SOURCE, SENT_SIGNAL, classify, is_customer_email, left_out_event};
+use super::{
+    ON_CHANNEL, OWN_SOURCE, SENT_SIGNAL, all_events, classify, is_customer_email, left_out_event,
+};
 use crate::actions::attempt::{READDRESSED, idempotency_key};
 use crate::actions::email::is_bounce;
 use crate::actions::recipients;
@@ -19,6 +21,7 @@ use bytes::Bytes;
 use sojourn_journey::action_kind::Destination;
 use sojourn_journey::contact::EMAIL;
 use sojourn_journey::contact::consent::UNSUBSCRIBED_SIGNAL;
+use sojourn_journey::customer::Customer;
 use sojourn_journey::event::{Action, ActionOutcome, Event, EventKind};
 use sojourn_journey::execution::Execution;
 use sojourn_journey::identifier::ExecutionId;
@@ -29,6 +32,9 @@ use sojourn_journey::value::Value;
 use sojourn_proto::stored::{cause::Cause, link_step::Step};
 use sojourn_proto::v1::{self, MessageEvent, message_event::Kind};
 use std::collections::{HashMap, HashSet};
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use tokio::runtime::Handle;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Follows the messages of one record. The default follows only emails, and knows only the classes that were recorded.
@@ -43,6 +49,8 @@ pub(crate) struct Follower<'a> {
     reactions: HashSet<(u64, Kind)>,
     /// The emails that have an `email.sent` signal.
     signalled: HashSet<u64>,
+    /// The customer after their latest merge.
+    merged: Option<Arc<Customer>>,
     /// The events of the current decision.
     events: Vec<MessageEvent>,
 }
@@ -79,7 +87,9 @@ impl<'a> Follower<'a> {
             Cause::Sweep(_) => self.events.extend(left_out_event(decision)),
             Cause::Link(link) => {
                 if let Some(Step::Adopt(adopt)) = &link.step {
-                    for execution in packed_from(&adopt.packed)?.executions {
+                    let record = packed_from(&adopt.packed)?;
+                    self.merged = Some(record.customer);
+                    for execution in record.executions {
                         self.take_over(workspace, &execution);
                     }
                 }
@@ -344,22 +354,44 @@ fn identify(message: &mut MessageEvent, key: String) {
     (message.email, message.id) = (xxh3_64(key.as_bytes()), key);
 }
 
-/// Visits the decisions of a hash that have message events, up to a log index or until `visit` returns `false`. Blocks.
+/// Visits the decisions of a hash that have message events, within a range of log indexes or until `visit` returns `false`. Blocks.
 pub(crate) fn replay(
     shard: &ShardContext,
     (workspace, hash): (&str, u64),
-    up_to: u64,
+    indexes: RangeInclusive<u64>,
     mut visit: impl FnMut(&Record, &Decision, Vec<MessageEvent>) -> bool,
 ) -> Result<(), ReadError> {
-    let mut follower = Follower::new(shard);
+    let (mut follower, mut elsewhere) = (Follower::new(shard), Vec::<MessageEvent>::new());
     records_while(shard, hash, 0, |record| {
-        if record.index > up_to {
+        if record.index > *indexes.end() {
             return Ok(false);
         }
         let Some(decision) = decode(&record.bytes)?.filter(|one| one.workspace == workspace) else {
             return Ok(true);
         };
-        let events = follower.add(&decision)?;
+        let mut events = follower.add(&decision)?;
+        if !indexes.contains(&record.index) {
+            return Ok(true);
+        }
+        // Tracking links carry no address. After a merge, only the record that sent the email may know it.
+        for event in &mut events {
+            if let Some(customer) = &follower.merged
+                && matches!(
+                    event.kind(),
+                    Kind::Opened | Kind::Clicked | Kind::Unsubscribed
+                )
+                && event.to.is_empty()
+            {
+                if elsewhere.iter().all(|other| other.email != event.email) {
+                    elsewhere =
+                        Handle::current().block_on(all_events(shard, workspace, customer))?;
+                }
+                let sent = elsewhere
+                    .iter()
+                    .find(|other| other.email == event.email && other.kind() == Kind::Sent);
+                event.to = sent.map(|sent| sent.to.clone()).unwrap_or_default();
+            }
+        }
         Ok(events.is_empty() || visit(&record, &decision, events))
     })
 }

@@ -24,7 +24,8 @@ const POLICY: &str =
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_report_agrees_with_the_relay() -> Result<()> {
-    let seed = std::env::var("SOJOURN_SEED").map_or(Ok(77), |seed| seed.parse::<u64>())?;
+    // With this seed, one reader is merged between the email and their click.
+    let seed = std::env::var("SOJOURN_SEED").map_or(Ok(3), |seed| seed.parse::<u64>())?;
     let (mut rng, mut all) = (StdRng::seed_from_u64(seed), Vec::from_iter(0..MEMBERS));
     all.shuffle(&mut rng);
     // A third each is merged before the review, while the emails wait, and after they are sent.
