@@ -92,7 +92,13 @@ impl OptOut {
             .match_indices('@')
             .filter_map(|(at, _)| text.get(at.checked_sub(MESSAGE_ID_DIGITS)?..at));
         let ids = before.filter(|id| id.bytes().all(|byte| byte.is_ascii_hexdigit()));
-        self.message_ids = ids.take(MESSAGE_IDS).map(str::to_owned).collect();
+        for id in ids {
+            if self.message_ids.len() < MESSAGE_IDS
+                && self.message_ids.iter().all(|known| known != id)
+            {
+                self.message_ids.push(id.to_owned());
+            }
+        }
     }
 
     /// The size of its texts.

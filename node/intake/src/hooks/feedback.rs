@@ -157,6 +157,10 @@ async fn try_once(
     is_patient: bool,
 ) -> Option<Report> {
     let _turn = service.feedback.running.acquire().await;
+    // An earlier delivery of the request may have got here first.
+    if service.searched.is_reported(hook, &report.opt_out) {
+        return None;
+    }
     let recorded = Box::pin(report.record(&service.api, &hook.workspace, is_patient)).await;
     // No retry can repair an invalid identifier or address.
     if recorded.is_err_and(|status| status.code() != Code::InvalidArgument) {
