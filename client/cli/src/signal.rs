@@ -148,12 +148,10 @@ fn lines(receipt: &Receipt) -> String {
         };
         lines.push(format!("{again}{} {fate} ({execution})", part.journey));
     }
-    // Servers up to 0.3.0 add no note of their own.
-    if receipt.content_differs && receipt.notes.is_empty() {
-        lines.push(
-            "note: an earlier signal with this id had different content; this one was ignored"
-                .to_owned(),
-        );
+    // Servers up to 0.3.0 do not add this note themselves.
+    let reused = "an earlier signal with this id had different content; this one was ignored";
+    if receipt.content_differs && !receipt.notes.iter().any(|note| note == reused) {
+        lines.push(format!("note: {reused}"));
     }
     if receipt.time_ahead {
         lines.push("note: its time is in the future, so the current time was used".to_owned());

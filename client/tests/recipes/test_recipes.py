@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import duckdb
 from confluent_kafka import Consumer, Producer, TopicPartition
-from sojourn import Signal, Sojourn, UnavailableError
+from sojourn import RefusedError, Signal, Sojourn, UnavailableError
 from support import PATIENCE, Case, blocks
 
 
@@ -54,8 +54,9 @@ class Recipes(Case):
         # This broker waits for a whole session before it lets a restarted consumer join.
         program = program.replace('"group.id"', '"session.timeout.ms": 20_000, "group.id"')
 
-        # A wrong token is not the messages' fault, so it must neither reject nor skip any.
-        self.assertIn("RefusedError", self.execute("python", "-c", program, status=1, SOJOURN_TOKEN="sjs_wrong"))
+        # A wrong setting is not the messages' fault, so it must neither reject nor skip any.
+        for setting in {"SOJOURN_TOKEN": "sjs_wrong"}, {"SOJOURN_WORKSPACE": "Acme Shop"}:
+            self.assertIn("RefusedError", self.execute("python", "-c", program, status=1, **setting))
 
         reader = Consumer({"bootstrap.servers": servers, "group.id": "sojourn", "enable.auto.commit": False})
         self.addCleanup(reader.close)
@@ -112,6 +113,8 @@ class Recipes(Case):
         with socket.socket() as closed, self.assertRaises(UnavailableError):
             closed.bind(("127.0.0.1", 0))
             outbox["drain"](db, Sojourn(f"http://127.0.0.1:{closed.getsockname()[1]}", source="tests", timeout=0.2))
+        with Sojourn(self.env["SOJOURN_URL"], workspace="Acme Shop") as client, self.assertRaises(RefusedError):
+            outbox["drain"](db, client)
         outbox["drain"](db, self.client)
         self.assertEqual(self.recorded("ada@example.com"), [0, 3])
         self.assertEqual(db.execute("select number, error is not null from outbox").fetchall(), [(2, 1), (3, 1)])

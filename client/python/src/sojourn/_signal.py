@@ -93,8 +93,11 @@ def to_json(value: object) -> bytes:
     except TypeError:
         # The encoder does not call `default` for keys.
         text = encoder.encode(_convert_keys(value))
-    # The round trip replaces each unpaired surrogate with U+FFFD.
-    return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode()
+    try:
+        return text.encode()
+    except UnicodeEncodeError:
+        # The round trip replaces each unpaired surrogate with U+FFFD.
+        return text.encode("utf-16", "surrogatepass").decode("utf-16", "replace").encode()
 
 
 def _convert_keys(value: object) -> object:
