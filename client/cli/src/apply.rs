@@ -90,7 +90,15 @@ pub(super) async fn run(
     } else if let Some(client) = client.filter(|_| !args.dry_run) {
         let told = plan.problems.len();
         (statuses, failure) = execute(&client, &mut plan, interrupt).await;
-        record(&client, &mut plan, &statuses, args.by.name()).await;
+        if let Err(error) = record(&client, &mut plan, &statuses, args.by.name()).await {
+            let why = format!(
+                "cannot record what was applied: {error}; run the command again, so that later runs detect drift correctly"
+            );
+            match args.on_drift.is_some() && failure.is_none() {
+                true => failure = Some(CliError::new(Exit::Unknown, why)),
+                false => plan.problems.push(Problem::warning("", why)),
+            }
+        }
         report::problems(root, &plan.problems[told..], output);
     }
     if output.json() {
@@ -208,6 +216,7 @@ async fn check(
             objects = drift::keep(&found, &objects, &remote, &mut unrecorded);
             plan = plan::compare(&objects, &remote, steps, args.prune);
             plan.rehearse(client, &remote).await?;
+            drift::check_kept_emails(client, &found, &mut plan).await?;
         }
         plan.problems.extend(drift::problems(&found, on_drift));
         (plan.drift, plan.unrecorded) = (found, unrecorded);
@@ -272,7 +281,12 @@ async fn execute(
 }
 
 /// Records the objects that now match the directory, also after a run that stopped partway.
-async fn record(client: &Client, plan: &mut Plan, statuses: &[Status], actor: &str) {
+async fn record(
+    client: &Client,
+    plan: &mut Plan,
+    statuses: &[Status],
+    actor: &str,
+) -> Result<(), Error> {
     let results = plan.changes.iter().zip(statuses);
     let pending: BTreeSet<_> = results
         .filter(|(_, status)| **status != Status::Applied)
@@ -280,14 +294,10 @@ async fn record(client: &Client, plan: &mut Plan, statuses: &[Status], actor: &s
         .collect();
     let mut done = std::mem::take(&mut plan.unrecorded);
     done.retain(|id, _| fingerprints::locate(id).is_some_and(|(key, _)| !pending.contains(&key)));
-    if !done.is_empty()
-        && let Err(error) = client.record_applied(done, actor).await
-    {
-        let why = format!(
-            "cannot record what was applied: {error}; run the command again, so that later runs detect drift correctly"
-        );
-        plan.problems.push(Problem::warning("", why));
+    if done.is_empty() {
+        return Ok(());
     }
+    client.record_applied(done, actor).await
 }
 
 /// Sends one change, and returns its warnings.

@@ -174,11 +174,18 @@ async fn one_directory_serves_several_workspaces() -> Result<()> {
         .run(0, "endpoint put crm --url http://127.0.0.1:9/new")
         .await?;
     says(
-        &bench.run(0, &format!("pull {site} --force")).await?,
+        &bench.run(1, &format!("pull {site} --force")).await?,
         "not overwritten",
     )?;
     ensure!(std::fs::read_to_string(file)? == text);
-    Ok(())
+    bench.files.write(
+        "site/journeys/trial.yaml",
+        &TRIAL.replace("days: 3", "days: { per_workspace: { default: 3 } }"),
+    )?;
+    says(
+        &bench.run(1, &format!("apply {site}")).await?,
+        "a journey cannot use `per_workspace`",
+    )
 }
 
 const TRIAL: &str = "journey: trial
@@ -215,6 +222,19 @@ async fn templates_are_checked_against_every_version_in_use() -> Result<()> {
     ensure!(is_quiet(
         deploy("tier", "vars.tier | default: vars.plan").await?
     ));
+    bench
+        .run(
+            0,
+            "journey rollback trial --to 2 --reason mistake --yes --wait",
+        )
+        .await?;
+    files.write("site/templates/bye.md", "Subject: {{ vars.tier }}\n\nBye\n")?;
+    says(
+        &bench
+            .run(1, &format!("apply {site} --on-drift keep"))
+            .await?,
+        old,
+    )?;
     says(&deploy("tier", "vars.tier").await?, old)?;
 
     for (name, text, value) in [

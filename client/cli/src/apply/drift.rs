@@ -221,3 +221,28 @@ pub(super) fn keep(
     }
     kept
 }
+
+/// Keeping a journey but not its template, or the reverse, gives a pair that nobody has reviewed. It must not break emails.
+pub(super) async fn check_kept_emails(
+    client: &Client,
+    kept: &[Drift],
+    plan: &mut Plan,
+) -> Result<(), Error> {
+    let affects_emails = kept
+        .iter()
+        .any(|one| matches!(one.key.0, Kind::Journey | Kind::Template));
+    if !affects_emails || plan.template_gaps.is_empty() {
+        return Ok(());
+    }
+    let step = super::step::check_templates(client.workspace());
+    let response = client
+        .call_encoded(step.method, step.request.clone())
+        .await?;
+    for existing in (step.read)(response)?.problems {
+        plan.template_gaps.remove(&existing.message);
+    }
+    for problem in &mut plan.problems {
+        problem.detail.warning &= !plan.template_gaps.contains(&problem.detail.message);
+    }
+    Ok(())
+}

@@ -70,6 +70,16 @@ fn definition(
     if file.text.trim().is_empty() {
         return Err(error_at(0, 0, "the file is empty"));
     }
+    // In an action's body, the values of all workspaces would otherwise be sent as they are.
+    if kind == Kind::Journey
+        && yaml::parse(&file.text).is_ok_and(|mut node| yaml::choose(&mut node, "") != Ok(false))
+    {
+        return Err(error_at(
+            0,
+            0,
+            "a journey cannot use `per_workspace`; put the value in an endpoint or integration",
+        ));
+    }
     let text = || Content::Text(file.text.clone());
     let single = |content| (String::new(), content);
     Ok(match kind {

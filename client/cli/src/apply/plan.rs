@@ -94,6 +94,8 @@ pub(super) struct Plan {
     pub unlisted: Vec<(&'static str, String)>,
     /// The definitions that the server completes or normalises, as it would store them.
     pub stored: BTreeMap<Key, Content>,
+    /// The warnings about values that templates would lack after the changes.
+    pub template_gaps: BTreeSet<String>,
     pub drift: Vec<Drift>,
     /// The fingerprints to record after the changes.
     pub unrecorded: Fingerprints,
@@ -346,6 +348,7 @@ impl Plan {
         }
         // Releases up to 0.3.0 refuse this step, which leaves its response empty.
         for detail in (templates.read)(results.next().unwrap_or_default().response)?.problems {
+            self.template_gaps.insert(detail.message.clone());
             if self
                 .problems
                 .iter()

@@ -45,7 +45,7 @@ pub(crate) async fn run(
     let remote = remote::read(&client, &Kind::ALL.into()).await;
     let remote = remote.map_err(CliError::reading)?;
 
-    let mut files = Vec::new();
+    let (mut files, mut exit) = (Vec::new(), Exit::Done);
     for (key, (object, state)) in &remote.objects {
         let existing = local.remove(key).map(|own| own.completed(Some(object)));
         let path = &existing.as_ref().unwrap_or(object).path;
@@ -55,6 +55,7 @@ pub(crate) async fn run(
             if args.force && existing.as_ref().is_some_and(|own| own.varies) {
                 let why = "not overwritten, because it also has other workspaces' values; edit it to match the diff of `sojourn apply --dry-run`";
                 problems.push(Problem::warning(path, why));
+                exit = Exit::No;
                 continue;
             }
             let refusal = match (replaces, root.join(&file.path).exists()) {
@@ -98,7 +99,7 @@ pub(crate) async fn run(
         ));
     }
     output.talk(format_args!("wrote {}", count_of(written.len(), "file")));
-    Ok(Exit::Done)
+    Ok(exit)
 }
 
 /// The files to write for an object, each with whether it replaces the object's existing file.
