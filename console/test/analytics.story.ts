@@ -227,7 +227,7 @@ test("a number on every type of card opens exactly the records that it counted",
   const stayed = paths.filter(({ events }) => !events.slice(0, 1).every(inJanuary) && events.some(inJanuary));
   await opens(user, cell("Cohorts", /^Dec 2023/, 3), stayed, "a cohort");
   const newest = card(user, "Cohorts").locator("tbody tr").nth(-2).getByRole("cell");
-  expect((await newest.allTextContents()).slice(1)).toEqual(["1", "100.0 %*", "", ""]);
+  expect((await newest.allTextContents()).slice(1)).toEqual(["1", "100.0%*", "", ""]);
 
   const lastTouch = ({ events }: Path) => events.findLast(({ name }) => name === "ad" || name === "mail")?.name;
   await opens(
@@ -278,7 +278,7 @@ test("a number on every type of card opens exactly the records that it counted",
     .getByText(`€${(earned / did("cart", "Jan 2024").length).toFixed(2)}`)
     .waitFor();
   const growth = ((january.length / december.length - 1) * 100).toFixed(1);
-  await card(user, "Buyers").getByText(`+${growth} % from ${december.length}`).waitFor();
+  await card(user, "Buyers").getByText(`+${growth}% from ${december.length}`).waitFor();
   await card(user, "Per plan")
     .getByRole("row", { name: /^pro/ })
     .locator("summary")

@@ -48,19 +48,19 @@ test("a definition is built in the form, previewed, published, turned off and de
     await user.press("Enter");
   }
   await page.getByLabel("Goal", { exact: true }).selectOption("Paid");
-  await user.sees("10 customers · 14 events · 40 % converted");
+  await user.sees("10 customers · 14 events · 40% converted");
   await page.getByLabel("Condition").last().fill("signal.data.amount >");
   await user.sees("The definition is not valid yet");
   await picture(user, "invalid");
   await page.getByLabel("Condition").last().fill("signal.data.amount >= 100");
   await page.getByLabel("New variable").fill("amount");
   await user.click(user.button("Add variable"));
-  await user.sees("20 % converted");
+  await user.sees("20% converted");
   await user.sees("Not published · Draft saved");
   expect(await user.barriers()).toEqual([]);
 
   await page.reload();
-  await user.sees("20 % converted");
+  await user.sees("20% converted");
   await picture(user, "form");
   await user.click(user.button("YAML"));
   const editor = page.getByLabel("Definition as YAML");

@@ -100,10 +100,10 @@ test("the journey's page names the winner, and a new version is rolled out from 
   const dialog = page.getByRole("dialog");
   await field(dialog, "Share of new entries (%)").fill("10");
   await button(dialog, "Publish version 2").click();
-  await user.sees("Version 2 is live for 10 % of new entries");
+  await user.sees("Version 2 is live for 10% of new entries");
 
   await user.open(`/w/${workspace}/journeys/trial`);
-  await user.sees("Version 2 is live for 10 % of new entries. The others enter version 1.");
+  await user.sees("Version 2 is live for 10% of new entries. The others enter version 1.");
   await button(page, "Change share…").click();
   await field(dialog, "Share of new entries (%)").fill("100");
   expect(await user.barriers()).toEqual([]);

@@ -77,7 +77,7 @@ test("every page shows the same conversion rate, with its base, and titles inste
 
   for (const page of ["", "journeys", "paths#view=figures&stages=new_journey&figure=goal&rows=first&columns=none"]) {
     await user.open(`/w/${own}/${page}`);
-    await user.sees("33 % (2 of 6)");
+    await user.sees("33% (2 of 6)");
   }
   await user.sees(/^6 entries, 5 customers/);
   await user.page.getByRole("cell", { name: "Cart open" }).waitFor();

@@ -54,7 +54,7 @@ describe("every page", () => {
     // A canvas appears once it has been laid out.
     if (withCanvas.includes(title)) await user.page.locator("[data-stage], [data-activity]").first().waitFor();
     expect(await user.barriers()).toEqual([]);
-    // 320 px wide, which is also a screen of 1280 at 400 %.
+    // 320 px wide, which is also a screen of 1280 at 400%.
     await user.page.setViewportSize({ width: 320, height: 640 });
     const wider = await user.page.evaluate(
       () => document.documentElement.scrollWidth - document.documentElement.clientWidth,

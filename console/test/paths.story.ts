@@ -93,7 +93,7 @@ test("the keyboard walks through the map, and the sliders say what they leave ou
   await user.sees(/^Not shown: 4 activities/);
   await user.click(user.button("Show everything"));
   await user.sees("5 of 5");
-  await user.page.getByText("100 % of paths are shown in full").waitFor();
+  await user.page.getByText("100% of paths are shown in full").waitFor();
   expect(user.errors).toEqual([]);
 });
 
@@ -105,7 +105,7 @@ test("whole paths say how many they cover, and a click shows one in the map", as
   const rows = user.page.locator("tbody tr");
   await rows.nth(5).waitFor();
   const cells = await rows.nth(1).locator("td").allTextContents();
-  expect(cells.map((cell) => cell.trim())).toEqual(["", "2", "seen, ordered,", "30 30 %", "70 %", "2 h"]);
+  expect(cells.map((cell) => cell.trim())).toEqual(["", "2", "seen, ordered,", "30 30%", "70%", "2 h"]);
   expect(await user.barriers()).toEqual([]);
   await user.click(rows.nth(4).getByRole("link").first());
   await user.sees("Path 5 of 6");
@@ -126,14 +126,14 @@ test("whole paths say how many they cover, and a click shows one in the map", as
 test("the flow shows where customers are after each step, and follows them from any activity", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(`${here}#view=flow`);
-  await user.button("ordered 78 · 78 %").waitFor();
-  await user.sees("15 · 15 %"); // ended after the first step
+  await user.button("ordered 78 · 78%").waitFor();
+  await user.sees("15 · 15%"); // ended after the first step
   expect(await user.barriers()).toEqual([]);
-  await user.click(user.button("ordered 78 · 78 %"));
-  await user.button("ordered 83 · 100 %").waitFor();
+  await user.click(user.button("ordered 78 · 78%"));
+  await user.button("ordered 83 · 100%").waitFor();
   expect(user.page.url()).toContain("from=shop.ordered");
   await user.pick("Starting point", "Before paid");
-  await user.button("paid 53 · 100 %").waitFor();
+  await user.button("paid 53 · 100%").waitFor();
   await user.sees("1 before");
   await user.click(user.button("Table"));
   await user.page.getByRole("cell", { name: "path starts" }).first().waitFor();
@@ -174,7 +174,7 @@ test("where customers wait leads to the arrow, and a goal says who was lost", as
   user.begin();
   await user.click(user.button("Bottlenecks"));
   await user.pick("Goal", "Goal: paid");
-  await user.page.getByRole("row", { name: /^ordered 30 30 % 36 % 30$/ }).waitFor();
+  await user.page.getByRole("row", { name: /^ordered 30 30% 36% 30$/ }).waitFor();
   expect(await user.barriers()).toEqual([]);
   const waits = user.page.getByRole("table", { name: "Longest median wait" }).locator("tbody tr");
   await user.click(waits.first().getByRole("link"));
@@ -239,7 +239,7 @@ test("two groups are compared, with three clicks from the map", async () => {
   await user.sees("These differences are statistically significant.");
   expect(user.clicks).toBe(2);
   const row = user.page.getByRole("row", { name: /^Reached ordered/ });
-  expect(await row.textContent()).toBe("Reached ordered100 % 5364 % 30");
+  expect(await row.textContent()).toBe("Reached ordered100% 5364% 30");
   expect(await user.barriers()).toEqual([]);
   await user.click(row.getByRole("link", { name: "30" }));
   await user.sees(/^30 customers$/);
@@ -257,7 +257,7 @@ test("customers who leave the ways of a journey are counted, and found", async (
   await user.open(`${here}#view=conformance`);
   await user.sees(/followed the \d most frequent paths/);
   await user.pick("Data source", "Signals of Shop");
-  await user.sees(/^47 of 100 customers \(47 %\) followed the journey Shop/);
+  await user.sees(/^47 of 100 customers \(47%\) followed the journey Shop/);
   expect(await user.barriers()).toEqual([]);
   const rows = user.page.locator("tbody tr");
   expect(await rows.first().textContent()).toContain("53");
@@ -271,7 +271,7 @@ test("chosen paths become the draft of a journey, with what it would do", async 
   await user.open(`${here}#view=paths`);
   for (const path of ["Path 1", "Path 2"]) await user.page.getByLabel(path, { exact: true }).check();
   await user.click(user.button("Create a journey from 2 paths…"));
-  await user.sees(/^The journey covers 2 paths taken by 70 customers \(70 %\)/);
+  await user.sees(/^The journey covers 2 paths taken by 70 customers \(70%\)/);
   await user.sees("70 of 70");
   expect(await user.barriers()).toEqual([]);
   await user.page.getByLabel("Journey ID").fill("shop");
@@ -318,7 +318,7 @@ test("any figure is a table or lines over time, and a cell opens its customers",
   expect(user.clicks).toBe(3);
   await user.pick("Goal", "paid");
   const rows = user.page.locator("tbody tr");
-  await rows.last().getByText("53 % (53 of 100)").waitFor();
+  await rows.last().getByText("53% (53 of 100)").waitFor();
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Activity by month"));
   const ordered = rows.filter({ hasText: /^shop\.ordered/ });
@@ -349,7 +349,7 @@ test("a view is saved for everybody with two clicks, and opens as it was", async
   const other = await User.with(browser, inject("console"), { name: "Lee" });
   await other.open(`/w/${space}/`);
   await other.click(other.link("Who does not pay"));
-  await other.page.getByRole("row", { name: /^ordered 30 30 % 36 % 30$/ }).waitFor();
+  await other.page.getByRole("row", { name: /^ordered 30 30% 36% 30$/ }).waitFor();
   expect(await other.barriers()).toEqual([]);
   // the search finds it, and it goes for everybody
   await other.press("/");
@@ -487,7 +487,7 @@ test("the stages of a journey are paths as well, those of its own past included"
   await user.sees(/^100 entries/);
   expect(user.page.url()).toContain("details=yes");
   await user.click(user.page.locator('[data-activity="gone"]'));
-  await user.click(user.link("85, 85 %").first());
+  await user.click(user.link("85, 85%").first());
   await user.sees(/^85 entries$/);
   expect(await user.barriers()).toEqual([]);
   expect(user.errors).toEqual([]);

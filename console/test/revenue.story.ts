@@ -155,7 +155,7 @@ test("revenue by currency is built with the mouse, and a filter narrows its numb
   await user.type("source");
   await user.press("Enter");
   await choose(dialog, "Take the value from", "Step 1: visit");
-  await dialog.getByText("(66.7 %)").waitFor();
+  await dialog.getByText("(66.7%)").waitFor();
   await looksRight(user, "revenue-funnel");
   await confirm("Add card");
   const ordered = card(user, "Orders in euros").getByRole("group", { name: /paid.*, ads$/ });
@@ -252,7 +252,7 @@ test(
 
     // With that end hidden, those who have left and those who are still there have the same last step.
     await user.open(`${here}/paths#stages=shop&hide=left&view=waits`);
-    const last = user.page.getByRole("row", { name: /^Browsing 1 1 20 % 20 %$/ }).getByRole("link", { name: "1" });
+    const last = user.page.getByRole("row", { name: /^Browsing 1 1 20% 20%$/ }).getByRole("link", { name: "1" });
     await last.first().waitFor();
     await looksRight(user, "revenue-drop-off");
     await opens(user, last.first(), ["di"]);

@@ -89,7 +89,7 @@ test("an administrator edits company details, then deletes and restores the work
   expect(user.errors).toEqual([]);
 });
 
-test("a quota warns at 80 % and shows when it is reached", async () => {
+test("a quota warns at 80% and shows when it is reached", async () => {
   const workspace = `quota-${run}`;
   await api.journeys.publish({ workspace, text: trial });
   // It is about noon there, so the day does not end during the test.
@@ -110,7 +110,7 @@ test("a quota warns at 80 % and shows when it is reached", async () => {
   await user.sees("0 of 5");
   await Promise.all(["a", "b", "c", "d"].map(convert));
   await user.open(`/w/${workspace}/journeys`);
-  await user.sees(/Moves per day: 80.% of quota used/);
+  await user.sees(/Moves per day: 80% of quota used/);
   await convert("e");
   await user.click(user.link("View usage"));
   await user.sees("Quota reached. Signals and timers wait");

@@ -73,5 +73,5 @@ export const ratedOf = (report: ReportResponse): bigint =>
     .filter(({ status, outcome }) => status === Status.STOPPED && outcome === "merged")
     .reduce((rest, { count }) => rest - count, entriesOf(report));
 
-/** The conversion rate: "33 % (1 of 3)". */
+/** The conversion rate: "33% (1 of 3)". */
 export const convertedOf = (report: ReportResponse): string => rate(endsOf(report).converted, ratedOf(report));

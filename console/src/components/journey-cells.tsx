@@ -61,7 +61,7 @@ export function EntryTrend({ entries }: { entries: readonly number[] }) {
   return <Sparkline values={entries} label={label} />;
 }
 
-/** Reads as "33 % (1 of 3)". */
+/** Reads as "33% (1 of 3)". */
 export function ConversionRate({ converted, entered }: { converted: bigint; entered: bigint }) {
   if (entered === 0n) return <Quiet>–</Quiet>;
   return (

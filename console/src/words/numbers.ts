@@ -60,14 +60,14 @@ export const decimal = (value: number) => formats.fine(value);
 /** In full, with exactly these decimals, and with the symbol of a currency if one is given. */
 export const fixed = (value: number, decimals: number, currency = "") => formats.fixed(decimals, currency)(value);
 
-/** `part` of `all`, as 41 %. Only none is 0 % and only all is 100 %. */
+/** `part` of `all`, as 41%. Only none is 0% and only all is 100%. */
 export function percent(part: number | bigint, all: number | bigint): string {
   if (Number(all) === 0) return "–";
   const share = Number(part) / Number(all);
-  if (share > 0 && share < 0.001) return `<${decimal(0.1)} %`;
-  if (share > 0.999 && share < 1) return `>${decimal(99.9)} %`;
-  if ((share > 0 && share < 0.01) || (share > 0.99 && share < 1)) return `${decimal(share * 100)} %`;
-  return formats.share(share).replace(/(\d)%/, "$1 %");
+  if (share > 0 && share < 0.001) return `<${decimal(0.1)}%`;
+  if (share > 0.999 && share < 1) return `>${decimal(99.9)}%`;
+  if ((share > 0 && share < 0.01) || (share > 0.99 && share < 1)) return `${decimal(share * 100)}%`;
+  return formats.share(share);
 }
 
 /** "1 execution", "2 executions". */
@@ -92,6 +92,6 @@ export function bytes(value: number | bigint): string {
   return `${formats.fine(size)} ${units[unit]}`;
 }
 
-/** A rate with its base: "33 % (1 of 3)". */
+/** A rate with its base: "33% (1 of 3)". */
 export const rate = (part: number | bigint, all: number | bigint): string =>
   Number(all) === 0 ? "–" : `${percent(part, all)} (${number(part)} of ${number(all)})`;

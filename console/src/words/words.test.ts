@@ -15,14 +15,14 @@ test("numbers", () => {
   expect(number(8771)).toBe("8,771");
   expect(number(9_999_999n)).toBe("9,999,999");
   expect(number(12_300_000)).toMatch(/^12.3m$/i);
-  expect(percent(41, 100)).toBe("41 %");
+  expect(percent(41, 100)).toBe("41%");
   expect([0, 1, 40, 9_960, 9_999, 10_000].map((part) => percent(part, 10_000))).toEqual([
-    "0 %",
-    "<0.1 %",
-    "0.4 %",
-    "99.6 %",
-    ">99.9 %",
-    "100 %",
+    "0%",
+    "<0.1%",
+    "0.4%",
+    "99.6%",
+    ">99.9%",
+    "100%",
   ]);
   expect(percent(0, 0)).toBe("–");
   expect(many(1, "execution")).toBe("1 execution");

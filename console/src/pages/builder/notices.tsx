@@ -18,7 +18,7 @@ export function Published({ response, close }: { response: PublishResponse; clos
         {unchanged
           ? `Version ${version} was already live`
           : live
-            ? `Version ${version} is live${rollout ? ` for ${rollout.share} % of new entries` : ""}`
+            ? `Version ${version} is live${rollout ? ` for ${rollout.share}% of new entries` : ""}`
             : `Version ${version} is published; waiting for ${many(lagging.length, "shard")}`}
       </Tag>
       {lagging.slice(0, 3).map(({ shard, why }) => (

@@ -51,7 +51,7 @@ function columnsOf({ groups, lowerIsBetter }: ExperimentMetric, baseline?: strin
     },
     {
       key: "interval",
-      title: "95 % interval",
+      title: "95% interval",
       number: true,
       render: ({ difference }) => (difference ? `${signed(difference.low)} to ${signed(difference.high)}` : "–"),
     },

@@ -29,14 +29,14 @@ const columnsOf = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
       </span>
     ),
   },
-  { key: "share", title: "Share", number: true, render: ({ share }) => `${decimal(share)} %` },
+  { key: "share", title: "Share", number: true, render: ({ share }) => `${decimal(share)}%` },
   { key: "customers", title: "Customers", number: true, render: ({ customers }) => number(customers) },
   { key: "goals", title: successTitle(period), number: true, render: ({ goals }) => number(goals) },
   {
     key: "rate",
     title: "Rate",
     number: true,
-    render: ({ rate }) => (rate === undefined ? "–" : `${decimal(rate * 100)} %`),
+    render: ({ rate }) => (rate === undefined ? "–" : `${decimal(rate * 100)}%`),
   },
   {
     key: "difference",
@@ -46,7 +46,7 @@ const columnsOf = (period: ExperimentPeriod): Column<ExperimentGroup>[] => [
   },
   {
     key: "interval",
-    title: "95 % interval",
+    title: "95% interval",
     number: true,
     render: ({ difference }) => (difference ? `${points(difference.low)} to ${points(difference.high)}` : "–"),
   },
@@ -63,7 +63,7 @@ function whyNoWinner({ goal, outcome, groups, current }: ExperimentPeriod): stri
   if (!current) return "No group was clearly ahead.";
   if (groups.some(({ customers }) => customers < MIN_CUSTOMERS))
     return `No winner yet: each group needs at least ${MIN_CUSTOMERS} customers.`;
-  return "No winner yet. You can check as often as you like without making a false winner more likely than 5 %.";
+  return "No winner yet. You can check as often as you like without making a false winner more likely than 5%.";
 }
 
 const periodName = ({ versions, publishedAt }: ExperimentPeriod) =>

@@ -89,7 +89,7 @@ export default function JourneysPage({ place }: { place: Extract<WorkspaceRoute,
             <Link to={{ page: "journey", name }}>{journeyTitle({ name, title })}</Link>
             <small title={live?.actor && `Published by ${live.actor}`}>
               Version {liveVersion}
-              {rollout && ` for ${rollout.share} %`}
+              {rollout && ` for ${rollout.share}%`}
               {live && (
                 <>
                   , <Time at={live.publishedAt} />

@@ -29,7 +29,7 @@ function ChangeShare({ workspace, journey, rollout, close }: Props & { close: ()
       needs={who.needs}
       close={close}
       act={act}
-      done={`Version ${version} is live for ${share} % of new entries`}
+      done={`Version ${version} is live for ${share}% of new entries`}
     >
       <ShareField value={typed} set={setTyped} otherwise={rollout.previousVersion} />
       <p>Customers in progress stay on their current version.</p>
@@ -44,7 +44,7 @@ export default function RolloutNotice(props: Props) {
   return (
     <>
       <Notice tone="warn">
-        Version {journey.liveVersion} is live for {rollout.share} % of new entries. The others enter version{" "}
+        Version {journey.liveVersion} is live for {rollout.share}% of new entries. The others enter version{" "}
         {rollout.previousVersion}.{" "}
         <Button small needs="journeys.publish" onClick={() => setChanging(true)}>
           Change share…

@@ -49,7 +49,7 @@ function MigrateVersion({ workspace, title, journey, version, close }: DialogPro
     >
       {share !== undefined && (
         <p>
-          Version {to} is being rolled out to {share} % of customers, so only those are migrated.
+          Version {to} is being rolled out to {share}% of customers, so only those are migrated.
         </p>
       )}
       <MigrationForm {...migration.form} title={stageTitle} />

@@ -146,7 +146,7 @@ function Group({
 }
 
 const shown = (figure: number | null | undefined, times: boolean | undefined) =>
-  typeof figure !== "number" ? "–" : times ? span(figure) : `${number(Math.round(figure * 100))} %`;
+  typeof figure !== "number" ? "–" : times ? span(figure) : `${number(Math.round(figure * 100))}%`;
 
 function Differences({ compared, ...props }: ViewProps & { compared: Comparison }) {
   const { place, names, change } = props;

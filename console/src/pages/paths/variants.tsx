@@ -116,7 +116,7 @@ export function VariantsView({ place, ranked: { log }, names, change }: ViewProp
     <>
       {at === undefined ? (
         <p className={style.note}>
-          {many(total, "distinct path")}. {many(most, "path covers", "paths cover")} 80 % of {names.unit.toLowerCase()}
+          {many(total, "distinct path")}. {many(most, "path covers", "paths cover")} 80% of {names.unit.toLowerCase()}
           {singletons > 0 && `; ${number(singletons)} ${singletons === 1 ? "was" : "were"} taken only once`}.
         </p>
       ) : (

@@ -65,7 +65,7 @@ export const models: Options = [
   ["linear", "Linear: equal credit for every touch"],
   ["first_touch", "First touch"],
   ["last_touch", "Last touch"],
-  ["position_40_20_40", "Position-based: 40 % first, 40 % last"],
+  ["position_40_20_40", "Position-based: 40% first, 40% last"],
   ["decay_half_per_step", "Decay: later touches count more"],
   ["shapley", "Shapley: equal credit for every channel"],
   ["markov_order1", "Markov chain"],

@@ -8,15 +8,15 @@ type Format = Partial<Pick<CardFormat, "decimals" | "currency" | "suffix">>;
 
 export function format(value: number, unit: CardUnit, { decimals = 0, currency, suffix }: Format = {}): string {
   if (unit === CardUnit.SECONDS) return `${value < 0 ? "-" : ""}${short(Math.abs(value))}`;
-  if (unit === CardUnit.SHARE) return `${fixed(value * 100, decimals)} %`;
+  if (unit === CardUnit.SHARE) return `${fixed(value * 100, decimals)}%`;
   const number = fixed(value, decimals, currency);
   return suffix ? `${number} ${suffix}` : number;
 }
 
-/** One of a card's values. A conversion rate is in whole percent, as on Home and Journeys, unless it is below 10 %. */
+/** One of a card's values. A conversion rate is in whole percent, as on Home and Journeys, unless it is below 10%. */
 export function formatIn(card: Card, value: number, unit: CardUnit, column?: Format): string {
   if (!hasMetric(card) || card.metric !== "conversion") return format(value, unit, column);
-  return value > 0 && value < 0.1 ? `${decimal(value * 100)} %` : percent(value, 1);
+  return value > 0 && value < 0.1 ? `${decimal(value * 100)}%` : percent(value, 1);
 }
 
 /** A value on a chart's axis, which has no room for a unit or for needless decimals. */

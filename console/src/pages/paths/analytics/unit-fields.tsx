@@ -14,7 +14,7 @@ const kinds: readonly (readonly [kind: string, label: string, initial: Unit | un
 
 const hints: Record<string, string> = {
   currency: "Amounts are not converted.",
-  percent: "1 is shown as 100 %.",
+  percent: "1 is shown as 100%.",
   duration: "The number counts seconds.",
 };
 
