@@ -18,7 +18,7 @@ afterEach(everybodyLeaves);
 test("a document is previewed, saved, and replays the event that it could not map", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/document-${run}/hooks`);
-  await user.click(user.button("New from document…"));
+  await user.pick("More actions", "New from document…");
   await user.type("shop");
   const editor = user.page.getByRole("textbox", { name: "Document" });
   const starter = await editor.inputValue();
@@ -68,7 +68,7 @@ test("a sign-up form's HTML takes a visitor to the thank-you page", async () => 
   const thanks = `${inject("server")}/health`;
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/form-${run}/hooks`);
-  await user.click(user.button("New form…"));
+  await user.click(user.button("New sign-up form…"));
   await user.type("signup");
   await user.page.getByLabel("Thank-you page").fill(thanks);
   await user.page.getByLabel("Fields besides email").fill("first_name");
@@ -115,7 +115,7 @@ test("Analytics.js on an allowed origin sends events with a browser key", async 
 
   const user = await User.with(browser, inject("console"));
   await user.open(`/w/${workspace}/hooks`);
-  await user.click(user.button("New Segment key…"));
+  await user.pick("More actions", "New Segment key…");
   await user.type("web");
   await user.click(user.button("Website or app"));
   await user.page.getByLabel("Traits that become attributes").fill("plan");

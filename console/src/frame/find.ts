@@ -48,6 +48,7 @@ const pages: readonly (readonly [words: string, to: Route, icon: IconName])[] = 
   ["My tasks", { page: "tasks", mine: true }, "tasks"],
   ["Unmatched signals", { page: "signals" }, "signals"],
   ["Incoming webhooks", { page: "hooks" }, "signals"],
+  ["Sign-up forms", { page: "hooks" }, "signals"],
   ["Cluster", { page: "cluster" }, "cluster"],
   ["Linked identifiers and conflicts", { page: "settings", part: "identity" }, "settings"],
   ["Integrations", { page: "integrations" }, "plug"],

@@ -1,12 +1,15 @@
 import { useCallback, useMemo } from "react";
 import { go, Link, type WorkspaceRoute } from "../../address";
-import { Page, Panel, Time, ErrorBox } from "../../components";
+import { buttonClass, Page, Panel, Time, ErrorBox } from "../../components";
 import { refreshAll, type Execution, Executions, useRead, useWatch, valueText } from "../../api";
 import { useTitles } from "../../api/titles";
 import { customerText } from "./byhand";
 import style from "./executions.module.css";
 import { TimelineView, useTimeline } from "./timelineview";
 import { ExecutionCard } from "./whyview";
+
+/** Longer values, such as a cart's items, open on request. */
+const foldedLength = 120;
 
 interface Row {
   name: string;
@@ -38,7 +41,16 @@ function Known({ execution }: { execution: Execution }) {
           <ul className={style.known}>
             {values.map(({ name, value, note }) => (
               <li key={name}>
-                {name} <b>{value}</b>
+                {value.length > foldedLength ? (
+                  <details>
+                    <summary>{name}</summary>
+                    <code>{value}</code>
+                  </details>
+                ) : (
+                  <>
+                    {name} <b>{value}</b>
+                  </>
+                )}
                 {note !== undefined && (
                   <small>
                     <Time at={note} />
@@ -89,7 +101,17 @@ export default function ExecutionPage({ place }: { place: Extract<WorkspaceRoute
           "Record"
         )
       }
-      beside={customer?.name}
+      beside={customer?.name !== "email" && customer?.name}
+      actions={
+        customer && (
+          <Link
+            className={buttonClass()}
+            to={{ page: "customer", customer: { name: customer.name, value: customer.value } }}
+          >
+            View customer
+          </Link>
+        )
+      }
     >
       <ExecutionCard workspace={workspace} id={id} />
       <div className={style.two}>

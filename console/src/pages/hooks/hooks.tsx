@@ -1,7 +1,7 @@
 // Incoming webhooks: the URLs at which other applications’ events become signals.
 import { useState } from "react";
 import { Link, type WorkspaceRoute } from "../../address";
-import { AsCommand, Button, buttonClass, type Column, Empty, Page, Panel, Quiet, Shown, Table } from "../../components";
+import { AsCommand, Button, type Column, Empty, Menu, Page, Panel, Quiet, Shown, Table } from "../../components";
 import { LastDelivery } from "../../components/last-delivery";
 import { many } from "../../words/numbers";
 import { useRead } from "../../api";
@@ -75,17 +75,16 @@ export default function HooksPage({ place }: { place: Extract<WorkspaceRoute, { 
       beside={hooks.length > 0 && many(hooks.length, "webhook")}
       actions={
         <>
-          <Link to={{ page: "settings", part: "endpoints" }} className={buttonClass()}>
-            Outgoing endpoints
-          </Link>
+          <Menu
+            label="More actions"
+            items={[
+              { label: "New Segment key…", needs: "signals.define", run: () => setOpen("key") },
+              { label: "New from document…", needs: "signals.define", run: () => setOpen("document") },
+              { label: "Outgoing endpoints", to: { page: "settings", part: "endpoints" } },
+            ]}
+          />
           <Button needs="signals.define" onClick={() => setOpen("form")}>
-            New form…
-          </Button>
-          <Button needs="signals.define" onClick={() => setOpen("key")}>
-            New Segment key…
-          </Button>
-          <Button needs="signals.define" onClick={() => setOpen("document")}>
-            New from document…
+            New sign-up form…
           </Button>
           <Button
             needs="signals.define"

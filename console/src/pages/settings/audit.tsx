@@ -111,7 +111,7 @@ function FilterForm({ applied, apply }: { applied: Filters; apply: (filters: Fil
   return (
     <form className={style.filters} onSubmit={submit} aria-label="Filters">
       <TextField label="Who" placeholder="Email or application" {...bind("actor")} />
-      <TextField label="Operation" placeholder="publish" {...bind("operation")} />
+      <TextField label="Operation" placeholder="e.g. publish" {...bind("operation")} />
       <TextField label="Object" placeholder="Name or type" {...bind("object")} />
       <TextField label="Customer" placeholder="Email or name=value" {...bind("customer")} />
       <SelectField label="Outcome" {...bind("outcome")}>
@@ -167,7 +167,7 @@ function Rows({ query, queryKey, filtered }: { query: AuditQuery; queryKey: stri
       title: "Operation",
       main: true,
       render: (row) => (
-        <span>
+        <span className={style.operation}>
           {operationTitle(row.operation)} <Outcome outcome={row.outcome} />
         </span>
       ),

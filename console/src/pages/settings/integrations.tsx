@@ -202,7 +202,11 @@ export default function IntegrationsPage({ place }: { place: Extract<WorkspaceRo
       main: true,
       render: ({ name }) => <Link to={{ page: "hooks", at: name }}>{titleOf(name)}</Link>,
     },
-    { key: "kind", title: "Kind", render: ({ writeKey }) => (writeKey ? "Segment write key" : "Incoming webhook") },
+    {
+      key: "kind",
+      title: "Kind",
+      render: ({ writeKey, form }) => (form ? "Sign-up form" : writeKey ? "Segment write key" : "Incoming webhook"),
+    },
     { key: "last", title: "Last delivery", render: ({ name }) => <LastDelivery activity={hooks?.activity[name]} /> },
   ];
   return (

@@ -15,11 +15,13 @@ const idOf = (title: string) =>
 const Texts = ({ text, edit }: { text: TopicText; edit: (part: Partial<TopicText>) => void }) => (
   <>
     <TextField label="Title" value={text.title} onChange={({ target }) => edit({ title: target.value })} />
-    <TextField
-      label="Description"
-      value={text.description}
-      onChange={({ target }) => edit({ description: target.value })}
-    />
+    <div className={style.description}>
+      <TextField
+        label="Description"
+        value={text.description}
+        onChange={({ target }) => edit({ description: target.value })}
+      />
+    </div>
   </>
 );
 

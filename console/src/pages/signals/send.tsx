@@ -154,7 +154,7 @@ function SendForm({ workspace, type: first, data: example = "{}", types }: SendP
         <TextArea
           label="Data"
           code
-          rows={3}
+          rows={6}
           value={data}
           onChange={(event) => setData(event.target.value)}
           error={invalid.data ?? errors.data}

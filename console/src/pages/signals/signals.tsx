@@ -127,7 +127,7 @@ export default function SignalsPage({ place }: { place: SignalsPlace }) {
                 <Link to={{ page: "journey", name: one.journey, at: one.stage }}>
                   {titles.stage(one.journey, one.stage)}
                 </Link>{" "}
-                <Quiet>{number(one.count)}</Quiet>
+                {one.count !== row.count && <Quiet>({number(one.count)})</Quiet>}
               </span>
             ))}
             {row.places.length > 3 && <Quiet>and {row.places.length - 3} more stages</Quiet>}
