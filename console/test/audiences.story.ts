@@ -137,7 +137,7 @@ test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, a
   await enter(third, "Signal", "app.login");
   await enter(third, "In the last", "18");
   await enter(third, "Value", "1");
-  await user.sees("Saving adds 0 and removes 1.");
+  await user.sees("Saving adds 0 members and removes 1.");
   await inspect(user, "audience-editor");
   await button(page, "YAML").click();
   await user.sees('count("app.login", "18d") >= 1');

@@ -196,7 +196,7 @@ describe("the builder", () => {
     await user.sees("Changes to version 1");
     await api.journeys.publish({ workspace: "conflict", text: colour.replace("Quick loan", "Fast loan"), actor: "Bo" });
     await user.click(user.button("Publish version 2"));
-    await user.sees("Another version went live meanwhile");
+    await user.sees("Another version went live in the meantime");
     await user.sees(/Version 2 by Bo is live now and would be replaced/);
     expect(await live("conflict")).toContain("Fast loan");
   });

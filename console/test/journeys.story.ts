@@ -27,7 +27,7 @@ test("a journey that nobody is in is deleted with two clicks, and can be made li
   await user.click(user.button("Activate…"));
   await user.page.getByLabel(/^Live/).check();
   await user.click(user.button("Activate journey"));
-  await user.sees(/version 1 · live/);
+  await user.sees(/version 1 · Live/);
   expect(user.errors).toEqual([]);
 });
 

@@ -186,6 +186,7 @@ test("readme", async () => {
   const demo = await startDemo(3_000);
   onTestFinished(() => demo.stop());
   const pictures = [
+    { file: "home.png", address: "", height: 1040, ready: "main svg text" },
     { file: "path-finder.png", address: "paths", height: 900, ready: "[data-settled=true] [data-activity]" },
     { file: "builder.png", address: "journeys/webinar/edit#at=registered", height: 1064, ready: "[data-stage]" },
   ];

@@ -50,7 +50,7 @@ test("publishing offers the migration, with its stage map and plan", async () =>
   expect(await confirm.isDisabled()).toBe(true);
   await user.page.getByLabel("Waiting continues as").selectOption("trying");
   await user.sees("3 kept");
-  await user.sees(/At once, 1 would move/);
+  await user.sees(/Straight away, 1 would move/);
   await user.sees(/^Version 1 did not use trial\.paid, so an earlier one counts only if/);
   expect(await user.barriers()).toEqual([]);
   await user.click(confirm);
@@ -74,7 +74,7 @@ test("the list of versions migrates customers and rolls back", async () => {
   await user.open(address);
   await user.click(user.button("Roll back to version 1…"));
   await user.page.getByLabel("Trying continues as").selectOption("waiting");
-  await user.sees("Nobody would move or be contacted at once.");
+  await user.sees("Nobody would move or be contacted immediately.");
   expect(await user.barriers()).toEqual([]);
   await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Roll back", exact: true }));
   await expect.poll(active, { timeout: 30_000 }).toEqual([1, 2, 0]);

@@ -115,11 +115,11 @@ test("an administrator erases the people in a file, sets a retention period and 
   await user.sees(/Customers are erased after 730 days without activity/);
   await user.page.getByLabel("Days of history to keep").fill("3");
   await user.click(user.page.getByRole("button", { name: "Dry run…" }).last());
-  await user.sees(/0 signals and 0 ended executions would be deleted now/);
+  await user.sees(/0 signals and 0 ended records would be deleted now/);
   await user.sees(/the deduplication window/);
   await picture(user, "history-retention-dry-run");
   await user.click(user.button("Delete old history"));
-  await user.sees(/Signals and ended executions are deleted after 3 days/);
+  await user.sees(/Signals and ended records are deleted after 3 days/);
   await picture(user, "history-retention");
   await user.click(user.button("Restrict downloads…"));
   await user.click(user.page.getByRole("dialog").getByRole("button", { name: "Restrict downloads" }));

@@ -129,7 +129,7 @@ describe("a support person", () => {
       return [execution?.stage, execution?.failed.length];
     };
     await expect.poll(now, { timeout: 20_000 }).toEqual(["scored", 0]);
-    await user.sees(/^Ended as converted in Scored/);
+    await user.sees(/^Ended in “Scored” .* Outcome: converted/);
     expect(user.errors).toEqual([]);
     await receiver.stop();
   });
@@ -251,7 +251,7 @@ describe("a support person", () => {
     expect(await user.barriers()).toEqual([]);
     await user.page.getByLabel("Value").fill("120");
     await user.click(user.button("Save attribute"));
-    await user.sees(/^Ended as converted in Top/);
+    await user.sees(/^Ended in “Top” .* Outcome: converted/);
     await user.click(user.button("Add attribute"));
     await user.type("zip");
     await user.page.getByLabel("Value").fill("01234");

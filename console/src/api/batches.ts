@@ -1,7 +1,7 @@
 // Batches, which apply one operation to every record that matches a filter.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { Failed, refusal } from "../words/api-error";
-import { titleOf } from "../words/states";
+import { broadcastTitle, titleOf } from "../words/states";
 import { call, change } from "./client";
 import {
   type Batch,
@@ -60,7 +60,9 @@ export function describeOperation({ operation: wrapped }: Batch): string {
       return `Migrate from version ${operation.value.fromVersion} to ${operation.value.toVersion}`;
     case "enrol": {
       const { broadcast, journey, audience } = operation.value;
-      return broadcast ? `Broadcast ${broadcast}` : `Start ${titleOf(journey)} for ${titleOf(audience)}`;
+      return broadcast
+        ? `Broadcast “${broadcastTitle(broadcast)}”`
+        : `Start ${titleOf(journey)} for ${titleOf(audience)}`;
     }
     default:
       return "Unknown operation";

@@ -33,7 +33,7 @@ test("what is waited for, and what happens if it does not come", () => {
     deadlines: [{ place: "deadline/0", to: "expired", opensAt: today + 80n * day }],
   });
   expect(summary(nudged, loan, today)).toBe(
-    "Waiting for docs.file.uploaded. Otherwise: Abandoned, on Thu 24 Dec at 10:00.",
+    "Waiting for docs.file.uploaded. Otherwise, they move to “Abandoned” on Thu 24 Dec at 10:00.",
   );
   expect(nudged.ways.map((way) => wayRow(way, loan))).toMatchObject([
     { number: 1, sign: "signal", text: "docs.file.uploaded", to: "Documents submitted", state: "not received" },
@@ -100,7 +100,7 @@ test("held, switched off, by hand, ended: each is named first", () => {
   expect(of({ status: Status.ACTIVE, journeyState: "dropped" })).toContain("signals are dropped");
   expect(of({ status: Status.ACTIVE })).toBe("Waiting to be moved manually.");
   expect(of({ status: Status.COMPLETED, outcome: "converted", stage: "customer", endedAt: today - day })).toBe(
-    "Ended as converted in First order paid, yesterday at 10:00.",
+    "Ended in “First order paid” yesterday at 10:00. Outcome: converted.",
   );
 });
 
@@ -118,5 +118,5 @@ test("without the text of the journey the fields alone make a sentence", () => {
   expect(absent.ways.map((way) => wayRow(way, undefined))).toMatchObject([
     { sign: "time", text: "no web.email.confirmed", to: "Nudged" },
   ]);
-  expect(summary(absent, undefined, today)).toBe("Nudged, today at 10:01.");
+  expect(summary(absent, undefined, today)).toBe("Due to move to “Nudged” today at 10:01.");
 });

@@ -160,12 +160,12 @@ export function deadlineRow(way: Way, journey: Journey | undefined): DeadlineRow
     : { ...row, text, does: "flagged as overdue", moves: false };
 }
 
-/** What an ended execution says about itself. */
-export function endedWords(execution: Execution, title: (stage: string) => string): string {
-  const outcome = execution.outcome ? ` as ${execution.outcome.replaceAll("_", " ")}` : "";
+/** When, where and how an execution ended. An outcome that repeats the stage's title is left out. */
+function endedWords(execution: Execution, stage: string, when: string): string {
+  const outcome = titleOf(execution.outcome ?? "");
   const how = execution.status === Status.COMPLETED ? "Ended" : titleOf(statusWord(execution.status));
-  const stage = title(execution.stage);
-  return stage === titleOf(execution.outcome ?? "") ? `${how}${outcome}` : `${how}${outcome} in ${stage}`;
+  const ended = `${how} in “${stage}” ${when}.`;
+  return ["", stage, how].includes(outcome) ? ended : `${ended} Outcome: ${outcome.toLowerCase()}.`;
 }
 
 /** The task and outcome that the conditions test, if they test nothing else. */
@@ -204,7 +204,8 @@ export function summary(why: WhyResponse, journey: Journey | undefined, today = 
   const { execution } = why;
   if (!execution) return "";
   const title = titles(journey);
-  if (execution.endedAt !== undefined) return `${endedWords(execution, title)}, ${atTime(execution.endedAt, today)}.`;
+  if (execution.endedAt !== undefined)
+    return endedWords(execution, title(execution.stage), atTime(execution.endedAt, today));
   const waiting =
     execution.waiting > 0
       ? ` ${execution.waiting} ${execution.waiting === 1 ? "signal is" : "signals are"} queued.`
@@ -221,15 +222,14 @@ export function summary(why: WhyResponse, journey: Journey | undefined, today = 
   const times = [
     ...ways
       .filter((way) => way.sign === "time" && way.opensAt !== undefined)
-      .map((way) => ({ at: way.opensAt ?? 0n, does: way.to })),
+      .map((way) => ({ at: way.opensAt ?? 0n, to: way.to })),
     ...why.deadlines
-      .map((way) => deadlineRow(way, journey))
-      .filter((deadline) => deadline.moves)
-      .map(({ at, does }) => ({ at, does })),
+      .filter((way) => deadlineRow(way, journey).moves)
+      .map((way) => ({ at: way.opensAt ?? 0n, to: way.to && title(way.to) })),
   ].toSorted((a, b) => (a.at < b.at ? -1 : 1));
   const next = times[0];
   const first = waitsFor(ways);
   if (!next) return first ?? "Waiting for a time delay.";
-  const lead = first === undefined ? "" : `${first} Otherwise: `;
-  return `${lead}${next.does}, ${atTime(next.at, today)}.`;
+  const move = `${next.to === "" ? "leave the journey" : `move to “${next.to}”`} ${atTime(next.at, today)}.`;
+  return first === undefined ? `Due to ${move}` : `${first} Otherwise, they ${move}`;
 }

@@ -8,8 +8,8 @@ const terms = [
   ["Entered", "Started a journey or path, or took a funnel’s first step."],
   ["Converted", "Ended a journey as converted, reached a path’s goal, or took a funnel’s last step."],
   ["Dropped off", "Ended, or ran out of time, without converting."],
-  ["In progress", "Has not ended, and is still in time."],
-  ["Conversion rate", "The share of entries that converted. An entry that was merged into another is in no rate."],
+  ["In progress", "Has not ended or run out of time."],
+  ["Conversion rate", "The share of entries that converted. Entries that were merged into another are not counted."],
 ] as const;
 
 export const termLines: readonly ReactNode[] = terms.map(([term, meaning]) => (

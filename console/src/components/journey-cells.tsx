@@ -45,7 +45,7 @@ export function StageBar({ journey, stages }: StagesProps) {
             ))}
           {others.length > 0 && (
             <Link to={records(others.map(({ key }) => key))}>
-              {many(others.length, "other")} <b>{number(others.reduce((sum, { value }) => sum + value, 0))}</b>
+              Other stages <b>{number(others.reduce((sum, { value }) => sum + value, 0))}</b>
             </Link>
           )}
           {occupied.length === 0 && "No one in progress"}

@@ -114,8 +114,8 @@ function Effects({ plan, from = 0, to, title }: Props & { plan: Plan }) {
       )}
       <Notice tone={isQuiet && !isPartial ? "good" : "warn"}>
         {isQuiet
-          ? "Nobody would move or be contacted at once."
-          : `At once, ${number(plan.moveAtOnce)} would move, ${number(plan.actAtOnce)} would run actions and ` +
+          ? "Nobody would move or be contacted immediately."
+          : `Straight away, ${number(plan.moveAtOnce)} would move, ${number(plan.actAtOnce)} would run actions and ` +
             `${number(plan.contactedAtOnce)} would be contacted.`}
         {plan.held > 0n && ` ${many(plan.held, "paused customer")} may move or be contacted when resumed.`}
         {isPartial && ` These counts cover only ${many(plan.examined, "customer")}, and there are more.`}

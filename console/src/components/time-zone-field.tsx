@@ -5,7 +5,7 @@ import { SelectField } from "./field";
 export function TimeZoneField(props: Omit<ComponentProps<typeof SelectField>, "label"> & { value: string }) {
   const zones = new Set(["UTC", ...Intl.supportedValuesOf("timeZone"), props.value]);
   return (
-    <SelectField label="Time zone" hint="Daily quotas reset at midnight in this time zone." {...props}>
+    <SelectField label="Time zone" hint="Used for broadcasts, reports, new audiences and daily quotas." {...props}>
       {[...zones].map((zone) => (
         <option key={zone}>{zone}</option>
       ))}

@@ -151,13 +151,13 @@ const words: Record<string, readonly string[]> = {
 
 const expressions = ["where", "when", "at", "from", "instance_key", "field", "owner"];
 const scope: readonly (readonly [string, string])[] = [
-  ["signal.data.", "what the signal brought"],
-  ["signal.type", "its type"],
+  ["signal.data.", "the signal’s properties"],
+  ["signal.type", "the signal’s type"],
   ["customer.", "identifiers and attributes"],
   ["customer.id", "the customer"],
-  ["execution.stage", "the stage it is in"],
-  ["execution.visits", "how many visits there were"],
-  ["has(", "whether something is known"],
+  ["execution.stage", "the current stage"],
+  ["execution.visits", "the number of visits"],
+  ["has(", "whether a field is set"],
 ];
 
 export function complete(text: string, offset: number, known: Known): Completion | undefined {

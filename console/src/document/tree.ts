@@ -47,7 +47,7 @@ function parse(text: string): TreeOrNot {
       },
     };
   };
-  if (text.length > MOST) return fail("The text is larger than a journey may be, 1 MiB.", 0);
+  if (text.length > MOST) return fail("A journey can be at most 1 MiB.", 0);
   if (text.trim() === "") return fail("The text is empty.", 0);
   const document = parseDocument(text, { keepSourceTokens: true, prettyErrors: false, logLevel: "silent" });
   const error = document.errors[0];
@@ -88,7 +88,7 @@ function node(text: string, source: YamlNode, after: number, depth: number): Nod
   }
   if (isMap(source)) return branch(text, source, depth);
   if (isSeq(source)) return branch(text, source, depth);
-  throw new Refused("Anchors and aliases are not used in journeys; write the value out.", from);
+  throw new Refused("Anchors and aliases are not supported in journeys; write the value out.", from);
 }
 
 /** A block text (`|`, `>`) counts up to its last line; its end is not the next line's start. */
@@ -143,7 +143,7 @@ function pair(
   depth: number,
 ): Item {
   const { key } = entry;
-  if (!isScalar(key) || !key.range) throw new Refused("A key has to be a word.", key?.range?.[0] ?? 0);
+  if (!isScalar(key) || !key.range) throw new Refused("A key must be plain text.", key?.range?.[0] ?? 0);
   const token = (entry as { srcToken?: { sep?: { type: string; offset: number }[] } }).srcToken;
   const colon = token?.sep?.find((t) => t.type === "map-value-ind");
   const after = colon ? colon.offset + 1 : key.range[1];

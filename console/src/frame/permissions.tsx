@@ -19,7 +19,7 @@ export function NoAccess({ place }: { place: WorkspaceRoute }) {
     <Page title="No access" named="No access">
       <Panel>
         <Empty title="You don’t have access to this page">
-          It needs the permission <code>{needsOf(place)}</code>. An administrator can give you a profile that has it.
+          You need the permission <code>{needsOf(place)}</code>. An administrator can give you a profile that has it.
         </Empty>
       </Panel>
     </Page>

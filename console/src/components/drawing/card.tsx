@@ -68,7 +68,7 @@ function second({ card, figures, fresh, show, role }: CardData): string {
   if (!figures) return role;
   if (show === "time" && figures.here !== undefined) return `${number(figures.here)} in stage`;
   if (figures.median === undefined) return "No exits yet";
-  return `Median ${days(figures.median)}${figures.p90 === undefined ? "" : ` · p90 ${days(figures.p90)}`}`;
+  return `Median ${days(figures.median)}${figures.p90 === undefined ? "" : ` · 90% within ${days(figures.p90)}`}`;
 }
 
 function figure({ card, figures, show }: CardData): string | undefined {

@@ -97,7 +97,7 @@ export function JourneyTable({ journey, figures, selected, onSelect, onOpen, hre
         shown(line.way ? took(line.stage, line.way, figures) : own(line)?.entered, number),
       ),
       figure("median", "Median", (line) => (line.way ? undefined : shown(own(line)?.median, days))),
-      figure("p90", "p90", (line) => (line.way ? undefined : shown(own(line)?.p90, days))),
+      figure("p90", "90% within", (line) => (line.way ? undefined : shown(own(line)?.p90, days))),
     );
   }
   return (

@@ -126,7 +126,7 @@ export function RuleDialog({ given, close, ...props }: SettingsProps & { given?:
       {enabled && words?.threshold && (
         <TextField
           label={words.threshold}
-          hint={`The alert fires at this number, and resolves at half of it. ${inherited}.`}
+          hint={`The alert fires at this number, and resolves at half that number. ${inherited}.`}
           type="number"
           min={1}
           max={1_000_000_000}

@@ -61,7 +61,7 @@ export function Rules({ edit, ...props }: SettingsProps & { edit: (key: RuleKey 
     { key: "subject", title: "Applies to", render: ({ kind, subject }) => subject || kinds.get(kind)?.all },
     {
       key: "condition",
-      title: "Fires at",
+      title: "Condition",
       render: (rule) =>
         rule.disabled ? (
           <Tag tone="quiet" icon="blocked">

@@ -4,6 +4,7 @@ import { go, Link, useCan, type WorkspaceRoute } from "../../address";
 import { change, refreshAll, useRead } from "../../api";
 import { audienceTitle } from "../../api/audience-list";
 import { type Audience, Audiences } from "../../api/audiences";
+import { useSignalTitles } from "../../api/signal-titles";
 import { useTitles } from "../../api/titles";
 import { AsCommand, Button, buttonClass, Decision, Menu, Page, Panel, Shown, Time, useWho } from "../../components";
 import { audienceLabel } from "../../document/measure";
@@ -23,6 +24,7 @@ interface Props {
 
 function Definition({ workspace, audience }: Props) {
   const titles = useTitles(workspace);
+  const signals = useSignalTitles(workspace);
   const settle = Number(audience.settleSeconds);
   return (
     <Panel title="Definition">
@@ -34,13 +36,13 @@ function Definition({ workspace, audience }: Props) {
           </>
         )}
         <dt>Condition</dt>
-        <dd title={audience.when}>{audienceLabel(audience.when)}</dd>
+        <dd title={audience.when}>{signals.within(audienceLabel(audience.when))}</dd>
         <dt>Used by</dt>
         <dd>
           <UsedBy audience={audience} titles={titles} />
         </dd>
         <dt>Journeys react</dt>
-        <dd>{settle === 0 ? "At once" : `Once a change has lasted ${span(settle)}`}</dd>
+        <dd>{settle === 0 ? "Immediately" : `Once a change has lasted ${span(settle)}`}</dd>
         <dt>Saved</dt>
         <dd>
           <Time at={audience.savedAt} /> by {audience.actor}
@@ -73,7 +75,7 @@ function Delete({ workspace, audience, close }: Props & { close: () => void }) {
       <p>
         {isUsed
           ? "This audience cannot be deleted while a journey or an unfinished broadcast uses it."
-          : "The definition is deleted for good. Its members remain customers."}
+          : "The definition is deleted permanently. Its members remain customers."}
       </p>
       {who.fields}
     </Decision>

@@ -2,6 +2,7 @@
 import { Link, type WorkspaceRoute } from "../../address";
 import { audienceTitle, useAudiences } from "../../api/audience-list";
 import type { Audience } from "../../api/audiences";
+import { useSignalTitles } from "../../api/signal-titles";
 import { useTitles } from "../../api/titles";
 import { AsCommand, buttonClass, type Column, Empty, Page, Panel, Quiet, Shown, Table, Time } from "../../components";
 import { audienceLabel } from "../../document/measure";
@@ -22,6 +23,7 @@ export default function AudiencesPage({
 }) {
   const read = useAudiences(workspace, 5_000);
   const titles = useTitles(workspace);
+  const signals = useSignalTitles(workspace);
   const count = read.data?.audiences.length ?? 0;
   const columns: Column<Audience>[] = [
     {
@@ -31,7 +33,7 @@ export default function AudiencesPage({
       render: (row) => (
         <span className={style.cell}>
           <Link to={{ page: "audience", name: row.name }}>{audienceTitle(row)}</Link>
-          <Quiet>{row.description || audienceLabel(row.when)}</Quiet>
+          <Quiet>{row.description || signals.within(audienceLabel(row.when))}</Quiet>
         </span>
       ),
     },

@@ -63,8 +63,8 @@ function Save({ workspace, saved, text, title, effect, close }: SaveProps) {
           <b>{effect}</b>
         </p>
       )}
-      <p>Saving starts no journey, not even for customers who join or leave because of it.</p>
-      {!!saved?.journeys.length && <p>The journeys that use this audience follow the new definition at once.</p>}
+      <p>Saving doesn’t start any journeys, even for customers who join or leave because of it.</p>
+      {!!saved?.journeys.length && <p>The journeys that use this audience follow the new definition immediately.</p>}
       {who.fields}
     </Decision>
   );

@@ -30,7 +30,7 @@ function useEmails(workspace: string): Vocabulary["emails"] {
     ...templates
       .filter(({ name, subject }) => subject !== "" && !name.includes("."))
       .map(({ name }) => [emailFilter("template", name), `Template “${titleOf(name)}”`] as const),
-    ...journeys.map((one) => [emailFilter("journey", one.name), `Any email of “${journeyTitle(one)}”`] as const),
+    ...journeys.map((one) => [emailFilter("journey", one.name), `Any email from “${journeyTitle(one)}”`] as const),
   ];
 }
 
@@ -153,7 +153,7 @@ export function AudienceForm({ workspace, values, takenIds, edit }: FormProps) {
                 />
               </div>
               <p id={`${id}-hint`} className={style.hint}>
-                A customer who joins and leaves again within this time starts no journey. The default is 1 minute.
+                A customer who joins and leaves again within this time doesn’t start a journey. The default is 1 minute.
               </p>
             </div>
             <TimeZoneField

@@ -45,7 +45,7 @@ function amount({ nextPageToken, progress }: PreviewAudienceResponse, count: big
 }
 
 export const changeWords = (counts: PreviewAudienceResponse) =>
-  `Saving adds ${amount(counts, counts.added)} and removes ${amount(counts, counts.removed)}.` +
+  `Saving adds ${amount(counts, counts.added)} ${counts.added === 1n ? "member" : "members"} and removes ${amount(counts, counts.removed)}.` +
   (counts.exits > 0n
     ? ` This ends ${amount(counts, counts.exits)} ${counts.exits === 1n ? "journey" : "journeys"} in progress at the next step.`
     : "");
@@ -64,11 +64,10 @@ function Counts({ counts, isSaved }: { counts: PreviewAudienceResponse; isSaved:
       <p className={style.count} role="status">
         <b>{amount(counts, members)}</b> of {amount(counts, customers)} {customers === 1n ? "customer" : "customers"}
       </p>
-      {isSaved && <p>{changeWords(counts)}</p>}
+      {isSaved && counts.added + counts.removed + counts.exits > 0n && <p>{changeWords(counts)}</p>}
       {unknown > unreadable && (
         <Quiet>
-          Left out because a value is missing or they have not been known for long enough:{" "}
-          {amount(counts, unknown - unreadable)}.
+          Among the rest, a value is missing or the history is too short for {amount(counts, unknown - unreadable)}.
         </Quiet>
       )}
       {errors > 0n && (

@@ -51,7 +51,7 @@ export function StartJourney({
       <SelectField
         data-first
         label="Journey"
-        hint="Members enter by its trigger for this audience, or else in its first stage. Limits per day don’t apply."
+        hint="Members start in the first stage, unless the journey has a trigger for this audience. Daily entry limits don’t apply."
         value={journey}
         onChange={({ target }) => setJourney(target.value)}
       >

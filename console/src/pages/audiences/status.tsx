@@ -20,7 +20,7 @@ export const Incomplete = ({ shards = [] }: { shards: readonly number[] | undefi
   );
 
 export function UsedBy({ audience: { journeys, broadcast }, titles }: { audience: Audience; titles: Titles }) {
-  if (journeys.length === 0 && broadcast === "") return <Quiet>Nothing</Quiet>;
+  if (journeys.length === 0 && broadcast === "") return <Quiet>Not in use</Quiet>;
   return (
     <span className={style.cell}>
       {journeys.map((name) => (

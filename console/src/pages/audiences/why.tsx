@@ -55,7 +55,8 @@ function sentencesOf({ member, condition, membership, knownSince }: WhyAudienceR
   const { since, changesAt, settling, cause } = membership;
   if (member || settling) sentences.push(`${member ? "Joined" : "Left"} ${at(since)}.`);
   if (settling) sentences.push("Journeys will react if the change lasts.");
-  else if (member && quietCauses[cause]) sentences.push(`Joining started no journey, because ${quietCauses[cause]}.`);
+  else if (member && quietCauses[cause])
+    sentences.push(`Joining didn’t start a journey, because ${quietCauses[cause]}.`);
   if (changesAt !== undefined)
     sentences.push(`${member ? "Leaves" : "Joins"} ${at(changesAt)}, unless a signal changes that.`);
   return sentences;

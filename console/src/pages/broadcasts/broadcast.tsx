@@ -20,12 +20,12 @@ const controls = {
   pause: {
     verb: "Pause",
     done: "paused",
-    text: "No more emails are sent until you resume. Those that are then over 24 hours late are dropped.",
+    text: "No more emails are sent until you resume. Any that are over 24 hours late by then are dropped.",
   },
   resume: {
     verb: "Resume",
     done: "resumed",
-    text: "The broadcast continues where it stopped. Emails whose time has come are sent at once.",
+    text: "The broadcast continues where it stopped. Emails that are due are sent immediately.",
   },
   cancel: {
     verb: "Cancel",
@@ -153,7 +153,7 @@ function Results({ broadcast }: { broadcast: Broadcast }) {
     const when = state === BroadcastState.SCHEDULED ? at(startsAt) : "when sending starts";
     return (
       <Panel title="Results">
-        <Quiet>{endedAt === undefined ? `The list of recipients is made ${when}.` : "Nothing was sent."}</Quiet>
+        <Quiet>{endedAt === undefined ? `Recipients are selected ${when}.` : "Nothing was sent."}</Quiet>
       </Panel>
     );
   }

@@ -124,7 +124,7 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
             onChange={({ target }) => setOncePerAddress(target.checked)}
           />
           {isComputing && (
-            <Notice tone="warn">The audience is still being computed. The counts follow when it is ready.</Notice>
+            <Notice tone="warn">The audience is still being computed. The counts will appear when it is ready.</Notice>
           )}
           {read.error && read.data && <ErrorBox error={read.error} again={read.again} />}
           <Shown read={read} lines={2}>
@@ -154,7 +154,7 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
               <TextField
                 code
                 label="Broadcast name"
-                hint="Each name is sent only once."
+                hint="A name can be used only once, which prevents duplicate sends."
                 error={
                   isName(name)
                     ? undefined

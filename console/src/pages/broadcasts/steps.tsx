@@ -3,6 +3,7 @@ import { Link } from "../../address";
 import { call, Customers, useAnswer, useRead } from "../../api";
 import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audience-list";
 import { Audiences, AudienceState, listMembers } from "../../api/audiences";
+import { useSignalTitles } from "../../api/signal-titles";
 import { Templates } from "../../api/templates";
 import { useTopics } from "../../api/topics";
 import { useWorkspace } from "../../api/workspaces";
@@ -29,6 +30,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
   const read = useAudiences(workspace, 5_000);
   const { everyone, exclude, resendOf } = content;
   const titleFor = useAudienceTitles(workspace);
+  const signals = useSignalTitles(workspace);
   const without = (name: string) => exclude.filter((other) => other !== name);
   const chosen = read.data?.audiences.find(({ name }) => name === content.audience);
   const others = read.data?.audiences.filter((one) => one !== chosen && !exclude.includes(one.name)) ?? [];
@@ -42,7 +44,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
               hint={
                 everyone
                   ? "All customers who have an email address."
-                  : chosen && `Condition: ${audienceLabel(chosen.when)}`
+                  : chosen && `Condition: ${signals.within(audienceLabel(chosen.when))}`
               }
               value={everyone ? EVERYONE : (chosen?.name ?? "")}
               onChange={({ target: { value } }) =>
@@ -173,7 +175,7 @@ export function MessageStep({ workspace, content, choose }: StepProps) {
               {(topics.length > 0 || topic !== "") && (
                 <SelectField
                   label="Topic"
-                  hint="Members who have left the topic are skipped."
+                  hint="Members who aren’t subscribed to the topic are skipped."
                   value={topic}
                   onChange={({ target }) => choose({ topic: target.value || undefined })}
                 >
@@ -256,7 +258,7 @@ export function TimeFields({ workspace, content, choose }: StepProps) {
         <Check
           {...radio}
           label="At each customer’s local time"
-          hint={`By their attribute time_zone or timezone, or else in ${zone}.`}
+          hint={`Uses their time_zone or timezone attribute. The fallback is ${zone}.`}
           checked={local}
           onChange={() => schedule(true)}
         />

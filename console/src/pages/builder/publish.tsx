@@ -224,7 +224,7 @@ export default function Publish({
       planned.again();
       throw new Failed({
         ...error.apiError,
-        title: "Another version went live meanwhile",
+        title: "Another version went live in the meantime",
         advice: "Nothing was published. Review the dialog again before you publish.",
         detail: undefined,
       });

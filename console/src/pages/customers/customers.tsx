@@ -150,7 +150,7 @@ function CustomerList({ place }: { place: Place }) {
 
 function NoCustomers({ isSearch }: { isSearch: boolean }) {
   if (isSearch)
-    return <Empty title="No matching customers">Every word must occur in an identifier or an attribute.</Empty>;
+    return <Empty title="No matching customers">Every word must appear in an identifier or an attribute.</Empty>;
   return (
     <Empty
       title="No customers yet"
@@ -161,7 +161,7 @@ function NoCustomers({ isSearch }: { isSearch: boolean }) {
         </Link>
       }
     >
-      A customer appears here once a signal starts a journey or sets an attribute for them.
+      Customers appear here when you import them, or when a signal starts a journey or sets an attribute for them.
     </Empty>
   );
 }

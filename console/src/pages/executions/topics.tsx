@@ -76,7 +76,7 @@ export function Topics({ record: { consent }, ...owner }: Owner & { record: GetC
       <ul className={style.known}>
         {isUnsubscribed && (
           <li>
-            <Quiet>No topic is sent while the customer is unsubscribed from everything.</Quiet>
+            <Quiet>Topics have no effect while the customer is unsubscribed from everything.</Quiet>
           </li>
         )}
         {topics.map(({ topic, title, subscribed, unsubscribedAt }) => (

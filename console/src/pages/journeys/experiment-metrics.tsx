@@ -112,7 +112,7 @@ export function Metrics({ period, failure }: { period: ExperimentPeriod; failure
         The metrics’ intervals allow for checking as often as you like, but are approximate: rare large amounts can make
         them too narrow.
         {metrics.some(({ within }) => within !== "") &&
-          " Customers whose window is still open count with what they have so far, which favours a group that acts sooner."}
+          " Customers whose window is still open are counted with their results so far, which favours a group that acts sooner."}
       </Quiet>
     </>
   );

@@ -63,7 +63,7 @@ function whyNoWinner({ goal, outcome, groups, current }: ExperimentPeriod): stri
   if (!current) return "No group was clearly ahead.";
   if (groups.some(({ customers }) => customers < MIN_CUSTOMERS))
     return `No winner yet: each group needs at least ${MIN_CUSTOMERS} customers.`;
-  return "No winner yet. You can check as often as you like without making a false winner more likely than 5%.";
+  return "No winner yet. You can check as often as you like: the chance of a false winner stays within 5%.";
 }
 
 const periodName = ({ versions, publishedAt }: ExperimentPeriod) =>

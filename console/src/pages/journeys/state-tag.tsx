@@ -1,6 +1,7 @@
 // The statuses of a journey, and the tag that shows one.
 import { type IconName, Tag, type Tone } from "../../components";
 import { JourneyState } from "../../api";
+import { titleOf } from "../../words/states";
 
 interface Look {
   state: JourneyState;
@@ -42,7 +43,7 @@ export function StateTag({ state }: { state: JourneyState }) {
   const look = lookOf(state);
   return look ? (
     <Tag tone={look.tone} icon={look.icon}>
-      {look.word}
+      {titleOf(look.word)}
     </Tag>
   ) : null;
 }

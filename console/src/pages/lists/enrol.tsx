@@ -123,7 +123,7 @@ function Form({
             {file.consentColumns.length > 0 && level >= importLevel && (
               <Check
                 label="Record the file’s opt-outs"
-                hint="Later broadcasts and journeys then leave these people out too. A blank or pending cell unsubscribes nobody."
+                hint="Later broadcasts and journeys then leave these people out too. A blank or pending cell doesn’t unsubscribe anyone."
                 checked={recordsOptOuts}
                 onChange={({ target }) => setWantsOptOuts(target.checked)}
               />

@@ -26,7 +26,7 @@ export default function ImportPage({ place }: { place: Extract<WorkspaceRoute, {
             )}
           </div>
         </Panel>
-        <Reading reading={reading} consentHint="Opt-outs are recorded, and never lifted" />
+        <Reading reading={reading} consentHint="Opt-outs are recorded, and no one is resubscribed" />
         {reading.file && (
           <div className={style.buttons}>
             <Button look="primary" disabled={!reading.isReady} onClick={() => setReviewing(true)}>

@@ -81,7 +81,7 @@ function Details({ workspace }: { workspace: Workspace }) {
         <div className={style.form}>
           <TextField
             label="Title"
-            hint={`Its permanent name is ${workspace.name}.`}
+            hint={`Shown in the workspace menu. ID: ${workspace.name}.`}
             error={errors.title}
             {...field("title")}
           />

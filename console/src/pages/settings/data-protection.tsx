@@ -115,7 +115,7 @@ function ApplyHistoryPeriod({ workspace, preview, close }: DialogProps) {
       <Notice tone="warn">
         <b>
           {many(Number(counts?.history?.signals ?? 0n), "signal")} and{" "}
-          {many(Number(counts?.history?.executions ?? 0n), "ended execution")} would be deleted now,
+          {many(Number(counts?.history?.executions ?? 0n), "ended record")} would be deleted now,
         </b>{" "}
         having been recorded before {exact(recordedBefore)}. Reports and new audiences will not count them, even those
         that stay in the timeline of a running journey. This cannot be undone.
@@ -178,9 +178,10 @@ const customers: Subject = {
   describe: (days) => (
     <>
       {days === 0
-        ? "Customers are kept however long they have been inactive."
+        ? "Inactive customers are kept indefinitely."
         : `Customers are erased after ${many(days, "day")} without activity.`}{" "}
-      A retention period spares anyone who is in a journey or has an upcoming date entry, and opt-outs stay in force.
+      A retention period doesn’t apply to anyone who is in a journey or has an upcoming date entry, and opt-outs stay in
+      force.
     </>
   ),
   whenOff: "Inactive customers will be kept. Those who have already been erased do not come back.",
@@ -194,9 +195,9 @@ const oldHistory: Subject = {
   describe: (days) => (
     <>
       {days === 0
-        ? "Signals and ended executions are kept however old they are."
-        : `Signals and ended executions are deleted after ${many(days, "day")}.`}{" "}
-      A period also applies to active customers, who keep their attributes, opt-outs and running journeys.
+        ? "Signals and ended records are kept indefinitely."
+        : `Signals and ended records are deleted after ${many(days, "day")}.`}{" "}
+      A retention period also applies to active customers, who keep their attributes, opt-outs and running journeys.
     </>
   ),
   whenOff: "History will be kept. Any that has already been deleted does not come back.",
@@ -218,8 +219,8 @@ function Period({ workspace, subject, policy }: { workspace: string; subject: Su
       <p>{subject.describe(days)}</p>
       {policy.paused && (
         <Notice tone="warn">
-          The period has been paused since the cluster was restored. Once senders have caught up, make a dry run and
-          apply it again.
+          The period has been paused since the cluster was restored. Once senders have caught up, do a dry run and apply
+          it again.
         </Notice>
       )}
       {lastRun && (
@@ -232,7 +233,7 @@ function Period({ workspace, subject, policy }: { workspace: string; subject: Su
         <TextField
           label={subject.field}
           inputMode="numeric"
-          placeholder="730"
+          placeholder="e.g. 730"
           value={text}
           error={text === "" || isValid ? undefined : `Enter a whole number from 1 to ${number(mostDays)}.`}
           onChange={({ target }) => setText(target.value.trim())}

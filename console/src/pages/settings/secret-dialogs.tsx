@@ -45,7 +45,7 @@ export function SetSecret({ store, secret, close }: Props & { secret?: Secret })
       act={act}
       done={`Secret ${name} saved`}
     >
-      {secret && secret.usedBy.length > 0 && <p>The value takes effect at once for {usersOf(secret)}.</p>}
+      {secret && secret.usedBy.length > 0 && <p>The value takes effect immediately for {usersOf(secret)}.</p>}
       {who.fields}
       {!secret && <TextField label="Name" error={problem} data-first {...bind(name, rename)} />}
       <SecretInput

@@ -76,8 +76,8 @@ export function Topics({ topics, set }: { topics: Edited[]; set: (topics: Edited
     <Panel title="Topics">
       <div className={style.section}>
         <Quiet>
-          Let readers leave one kind of message, such as promotions, and keep the rest. Topics appear on the preference
-          page. Choose the topic of a journey or message in the builder.
+          Let readers unsubscribe from one kind of message, such as promotions, and keep the rest. Topics appear on the
+          preference page. Choose the topic of a journey or message in the builder.
         </Quiet>
         {topics.map((topic, at) => {
           const edit = (part: Partial<Topic>) => set(topics.with(at, { ...topic, ...part }));

@@ -129,11 +129,11 @@ export function AddAddresses({ workspace, close }: DialogProps) {
 
 const cautions: Partial<Record<SuppressionReason, string>> = {
   [SuppressionReason.UNSUBSCRIBED]:
-    "Remove an opt-out only if the person has asked to hear from you again. A customer who is marked as unsubscribed stays so until you resubscribe them on their page.",
+    "Remove an opt-out only if the person has asked to hear from you again. A customer who is marked as unsubscribed stays unsubscribed until you resubscribe them on their page.",
   [SuppressionReason.HARD_BOUNCE]:
     "If the address bounces again, it returns to the list. Repeated bounces harm your sender reputation.",
   [SuppressionReason.COMPLAINT]:
-    "This person reported your email as spam. Writing to them again can harm your sender reputation.",
+    "This person reported your email as spam. Emailing them again can harm your sender reputation.",
 };
 
 export function RemoveEntry({ workspace, entry, close }: DialogProps & { entry: Suppression }) {

@@ -166,8 +166,8 @@ export default function SuppressionsPage({ place }: { place: Extract<WorkspaceRo
               <Empty title="No matching addresses" />
             ) : (
               <Empty icon="blocked" title="No suppressed addresses">
-                Journeys don’t contact addresses on this list. Opt-outs and hard bounces are added automatically. If you
-                are moving from another tool, import its list before you go live.
+                Journeys and broadcasts don’t contact addresses on this list. Opt-outs and hard bounces are added
+                automatically. If you are moving from another tool, import its list before you go live.
               </Empty>
             )
           }

@@ -80,7 +80,7 @@ function Card({ workspace, template, all }: { workspace: string; template: Templ
       </div>
       <div className={style.foot}>
         <span>
-          {senders.length > 0 ? "Used by " : "Not used"}
+          {senders.length > 0 ? "Used by " : "Not in use"}
           <UsedBy senders={senders} />
         </span>
         <span title={actor && `Saved by ${actor}`}>

@@ -151,7 +151,7 @@ export function TemplateFields(props: FieldsProps) {
             name="language"
             label="Written in"
             placeholder="Any language"
-            hint="A code such as en. Dates and numbers follow it."
+            hint="A code such as en. Sets the format of dates and numbers."
           />
         )}
         {(layout === "" || parts.colour !== undefined) && <Colour {...props} />}

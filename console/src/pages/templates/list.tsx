@@ -141,8 +141,8 @@ export default function TemplatesPage({ place }: { place: Extract<WorkspaceRoute
                   </Button>
                 }
               >
-                A template is the subject and text of an email, which journeys send with a Send email action. A layout
-                gives your templates the same header, footer and colour.
+                A template is the subject and text of an email, which you can send from a journey or as a broadcast. A
+                layout gives your templates the same header, footer and colour.
               </Empty>
             </Panel>
           ) : (

@@ -64,7 +64,7 @@ export default function DateTrigger({ transition }: { transition: Path }) {
         label="If the date has already passed"
         fallback="fire"
         options={[
-          ["fire", "Take this transition at once"],
+          ["fire", "Take this transition immediately"],
           ["skip", "Skip this transition"],
         ]}
         choose={(next) => setIfPast(next === "fire" ? undefined : next)}

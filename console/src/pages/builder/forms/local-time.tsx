@@ -40,7 +40,7 @@ export function Weekdays({ path, business, required }: WeekdaysProps) {
       <Messages problems={useProblemsAt(path, true)} />
       {isOptional && (
         <p className={style.hint}>
-          {chosen.length === 0 ? "With none ticked, any day will do." : "The wait continues until one of these days."}
+          {chosen.length === 0 ? "Leave all unticked to allow any day." : "The wait continues until one of these days."}
         </p>
       )}
     </fieldset>

@@ -49,7 +49,7 @@ export function Repeats({ path }: { path: Path }) {
             path={[...item, "when"]}
             subject="customer"
             label="Conditions"
-            hint="Skip a run unless these are true. The field round counts the runs from 1."
+            hint="Skip a run unless these are true. The “round” field counts the runs from 1."
           />
         </Item>
       ))}
@@ -124,7 +124,7 @@ export function Reminders({ path }: { path: Path }) {
               path={[...item, "when"]}
               subject="customer"
               label="Conditions"
-              hint="Skip a reminder unless these are true. The field round is its position in the list."
+              hint="Skip a reminder unless these are true. The “round” field is its position in the list."
             />
           </More>
         </Item>
@@ -144,8 +144,8 @@ export function DeadlineFields({ path }: { path: Path }) {
       />
       {ofStage && (
         <p className={style.hint}>
-          A customer who is still here then is flagged as overdue. If the time has already passed on entry, it is due at
-          once.
+          A customer who is still here then is flagged as overdue. If the time has already passed on entry, it is due
+          immediately.
         </p>
       )}
       <Pick

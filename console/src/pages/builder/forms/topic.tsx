@@ -22,7 +22,7 @@ export function Topic({ path }: { path: Path }) {
       options={[["", unset], ...topics]}
       hint={
         <>
-          Readers can leave a topic and keep the others.{" "}
+          Readers can unsubscribe from one topic and keep the others.{" "}
           <Link to={{ page: "settings", part: "messaging" }}>Manage topics</Link>
         </>
       }

@@ -29,7 +29,9 @@ function seriesOf({ card, result }: Computed) {
   return { shown, isCut: shown.length < all.length };
 }
 
-const Cut = () => <p className={style.note}>The chart leaves out some rows or columns. The table has all of them.</p>;
+const Cut = () => (
+  <p className={style.note}>The chart shows only part of the data. Switch to the table to see it all.</p>
+);
 
 function OverTime(of: Computed) {
   const { card, result } = of;
@@ -72,8 +74,10 @@ function OverTime(of: Computed) {
           return row && linkOf({ of, row, at: shown[isEarlier ? 0 : index] ?? 0, isEarlier });
         }}
       />
-      {isCompared && !hasEarlier && <p className={style.note}>The table has the comparison.</p>}
-      {result.terms.length > 0 && <p className={style.note}>The table has the terms, which open their records.</p>}
+      {isCompared && !hasEarlier && <p className={style.note}>Switch to the table to see the comparison.</p>}
+      {result.terms.length > 0 && (
+        <p className={style.note}>Switch to the table to see the formula’s terms and open their records.</p>
+      )}
       {(isCut || rows.length < result.rows.length - 1) && <Cut />}
     </>
   );
@@ -293,7 +297,7 @@ function Body({ asTable, ...of }: Computed & { asTable?: boolean }) {
   return (
     <>
       <OverTime {...of} />
-      {hasIncomplete && <p className={style.note}>Faded values belong to incomplete periods.</p>}
+      {hasIncomplete && <p className={style.note}>Incomplete periods are faded.</p>}
     </>
   );
 }

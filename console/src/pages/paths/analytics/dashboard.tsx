@@ -123,7 +123,7 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
       {error && <ErrorBox error={error} />}
       {warning && <Notice tone="warn">The schedule is saved, but {warning}.</Notice>}
       {hasFailed && (
-        <Notice tone="warn">The latest email report has not reached every recipient. Email has the details.</Notice>
+        <Notice tone="warn">The latest email report has not reached every recipient. Select Email for details.</Notice>
       )}
       {cards.length === 0 ? (
         <Panel>

@@ -124,7 +124,7 @@ function StageFields({
         <TextField
           label="Condition (optional)"
           code
-          placeholder="signal.data.amount > 1000"
+          placeholder="e.g. signal.data.amount > 1000"
           value={stage.where}
           onChange={({ target }) => edit(model.set(["stages", index, "where"], target.value))}
         />

@@ -91,7 +91,7 @@ function Switch({ workspace, row: { name, live }, close }: RowDialogProps) {
       <p>
         {live?.active
           ? "Its signals will no longer be recorded, unless a journey or another definition uses them. Existing paths stay available."
-          : "Its signals will be recorded from now on, even for customers who are in no journey."}
+          : "Its signals will be recorded from now on, even for customers who aren’t in a journey."}
       </p>
       {who.fields}
     </Decision>
