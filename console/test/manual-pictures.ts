@@ -106,7 +106,7 @@ const consolePictures: Record<string, Picture> = {
       await user.page.locator('main a[href$="/edit"]').click();
       await user.sees(/@example\./);
     },
-    height: 536,
+    height: 656,
   },
   "console-sankey.png": {
     address: "paths#stages=webinar&view=flow",

@@ -67,7 +67,8 @@ function Counts({ counts, isSaved }: { counts: PreviewAudienceResponse; isSaved:
       {isSaved && counts.added + counts.removed + counts.exits > 0n && <p>{changeWords(counts)}</p>}
       {unknown > unreadable && (
         <Quiet>
-          Among the rest, a value is missing or the history is too short for {amount(counts, unknown - unreadable)}.
+          Of the rest, {amount(counts, unknown - unreadable)} {unknown - unreadable === 1n ? "has" : "have"} a missing
+          value or too little history.
         </Quiet>
       )}
       {errors > 0n && (

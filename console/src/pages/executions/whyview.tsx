@@ -80,17 +80,17 @@ export function Flags({ execution }: { execution: Execution }) {
     <>
       {execution.incident && (
         <Tag tone="bad" icon="warning">
-          incident
+          Incident
         </Tag>
       )}
       {execution.overdue && (
         <Tag tone="warn" icon="clock">
-          overdue
+          Overdue
         </Tag>
       )}
       {execution.stalled && (
         <Tag tone="warn" icon="pause">
-          stalled
+          Stalled
         </Tag>
       )}
     </>

@@ -92,7 +92,7 @@ function Address({ hook }: { hook: GetHookResponse }) {
           <Command what="the HTML">{formHtml(hook.address, form.fields)}</Command>
           <Quiet>
             To subscribe people to a topic, have your journey email them a link to <code>subscribe:</code> followed by
-            the topic’s name, such as <code>subscribe:newsletter</code>.
+            the topic’s ID, such as <code>subscribe:newsletter</code>.
           </Quiet>
         </>
       )}

@@ -2,7 +2,7 @@
 import type { ReactNode } from "react";
 import { type Condition, groupOf, othersOf } from "../../address";
 import { Button, Chip, type Column, Empty, Panel, Shown, Table } from "../../components";
-import { number, rate } from "../../words/numbers";
+import { number, rate, percent } from "../../words/numbers";
 import { span } from "../../words/times";
 import { Journeys, useRead } from "../../api";
 import type { Comparison } from "../../api/path-reports";
@@ -146,7 +146,7 @@ function Group({
 }
 
 const shown = (figure: number | null | undefined, times: boolean | undefined) =>
-  typeof figure !== "number" ? "–" : times ? span(figure) : `${number(Math.round(figure * 100))}%`;
+  typeof figure !== "number" ? "–" : times ? span(figure) : percent(figure, 1);
 
 function Differences({ compared, ...props }: ViewProps & { compared: Comparison }) {
   const { place, names, change } = props;

@@ -300,8 +300,8 @@ function PolicyForm({ workspace, saved }: { workspace: string; saved: ContactPol
         <div className={style.section}>
           <Quiet>
             Select the endpoints and calls that contact customers, such as an SMS gateway. Like email, they then respect
-            consent and the suppression list, and are withdrawn when the customer exits. Any that a cap or quiet period
-            applies to count automatically.
+            consent and the suppression list, and are withdrawn when the customer exits. Channels with a cap or quiet
+            period are included automatically.
           </Quiet>
           <Channels
             names={others}

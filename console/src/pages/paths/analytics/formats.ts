@@ -16,7 +16,7 @@ export function format(value: number, unit: CardUnit, { decimals = 0, currency, 
 /** One of a card's values. A conversion rate is in whole percent, as on Home and Journeys, unless it is below 10%. */
 export function formatIn(card: Card, value: number, unit: CardUnit, column?: Format): string {
   if (!hasMetric(card) || card.metric !== "conversion") return format(value, unit, column);
-  return value > 0 && value < 0.1 ? `${decimal(value * 100)}%` : percent(value, 1);
+  return value >= 0.01 && value < 0.1 ? `${decimal(value * 100)}%` : percent(value, 1);
 }
 
 /** A value on a chart's axis, which has no room for a unit or for needless decimals. */

@@ -12,6 +12,7 @@ cards:
     metric: sum
     variable: amount
     activities: paid_out
+    unit: { currency: GBP }
     period_of: events
   - { title: Cart conversion, type: number, stages_of: abandoned_cart, metric: conversion }
   - title: Buyer activity
