@@ -22,14 +22,17 @@ function useTitlesByType(workspace: string) {
 
 export function useSignalTitles(workspace: string) {
   const byType = useTitlesByType(workspace);
-  return {
-    /** A type without a title stays as it is. */
-    of: (type: string) => byType.get(type) ?? type,
-    /** The type that has this title, in any letter case. */
-    typeOf: (title: string) => [...byType].find(([, one]) => one.toLowerCase() === title.toLowerCase())?.[0],
-    /** Replaces the dotted types in a sentence with their titles, in quotation marks. */
-    within: (text: string) => withTitles(text, byType),
-  };
+  return useMemo(
+    () => ({
+      /** A type without a title stays as it is. */
+      of: (type: string) => byType.get(type) ?? type,
+      /** The type that has this title, in any letter case. */
+      typeOf: (title: string) => [...byType].find(([, one]) => one.toLowerCase() === title.toLowerCase())?.[0],
+      /** Replaces the dotted types in a sentence with their titles, in quotation marks. */
+      within: (text: string) => withTitles(text, byType),
+    }),
+    [byType],
+  );
 }
 
 /** The journey with signal titles in its labels. */

@@ -141,3 +141,23 @@ test("a broadcast and the responses to it are a flow of their own", () => {
     { start: "audience.enrolled", activities: ["audience.enrolled", "opened"] },
   ]);
 });
+
+test("opening a newsletter is not a step of another flow, but opening a confirmation is", () => {
+  const newsletter = {
+    "a b c": 100,
+    "a email.opened email.clicked": 12,
+    "a b email.opened": 10,
+    "a b c email.opened": 10,
+  };
+  expect(flowsOf(rank(logOf(newsletter)))).toMatchObject([
+    { activities: ["a", "b", "c"] },
+    { activities: ["email.opened", "email.clicked"] },
+  ]);
+  const titled = rank(logOf({ "a b": 100, "a Opened": 10, "a b Opened": 10 }));
+  expect(flowsOf(titled, (title) => (title === "Opened" ? "email.opened" : undefined))).toMatchObject([
+    { activities: ["a", "b"] },
+  ]);
+  expect(flowsOf(rank(logOf({ a: 20, "a email.opened b": 50 })))).toMatchObject([
+    { activities: ["a", "email.opened", "b"] },
+  ]);
+});

@@ -1,7 +1,7 @@
 // Splits a map into flows: groups of activities that the same customers go through, such as buying or onboarding.
 import { partsOf } from "../../components/drawing/network-packing";
 import { ENROLLED } from "../../words/notices";
-import type { Ranked } from "./choose";
+import type { Log, Ranked } from "./choose";
 
 /** The value of `flow` in the URL that shows all flows together. */
 export const ALL_FLOWS = "*";
@@ -17,20 +17,32 @@ export interface Flow {
   events: number;
 }
 
+/** Finds the signal type of an activity that is named by the type's title. */
+type TypeOf = (title: string) => string | undefined;
+
+/**
+ * Enrolments and emails reach customers whatever they were doing, so they start flows of their own. An email that mostly
+ * follows one activity, such as a confirmation, is a step of that flow.
+ */
+function interrupts({ from, to, cases }: Log["dfg"][number], { activities }: Log, typeOf?: TypeOf): boolean {
+  const [source, target] = [typeOf?.(from) ?? from, typeOf?.(to) ?? to];
+  const startsEmail = target.startsWith("email.") && !source.startsWith("email.");
+  return target === ENROLLED || (startsEmail && cases <= (activities[to]?.cases ?? 0) / 2);
+}
+
 /**
  * The flows, with the most events first. A few customers cross between almost any two flows, so an arrow alone does not
  * join them: each activity belongs with the one from which it is usually reached.
  */
-export function flowsOf({ log, activities: nodes, before }: Ranked): Flow[] {
-  // A broadcast or enrolment interrupts whatever customers were doing, so it starts a flow of its own.
-  const usual = [...before].filter(([name]) => name !== ENROLLED);
+export function flowsOf({ log, activities: nodes, before }: Ranked, typeOf?: TypeOf): Flow[] {
+  const steps = log.dfg.filter((arrow) => !interrupts(arrow, log, typeOf));
+  const usual = steps.filter(({ from, to }) => before.get(to) === from).map(({ from, to }) => [from, to] as const);
   const groupSize = new Map<string, number>();
   for (const group of partsOf({ nodes, arrows: usual })) {
     const size = Math.max(...group.map((name) => log.activities[name]?.cases ?? 0));
     for (const name of group) groupSize.set(name, size);
   }
-  const busy = log.dfg
-    .filter(({ to }) => to !== ENROLLED)
+  const busy = steps
     .filter(
       ({ from, to, cases }) => cases >= JOINING_SHARE * Math.min(groupSize.get(from) ?? 0, groupSize.get(to) ?? 0),
     )

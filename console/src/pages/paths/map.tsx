@@ -8,6 +8,7 @@ import { useFittingSize } from "../../components/drawing/network-fit";
 import { shapeOf } from "../../components/drawing/network-layout";
 import { number } from "../../words/numbers";
 import type { Edge } from "../../api/path-reports";
+import { useSignalTitles } from "../../api/signal-titles";
 import { choose, type Ranked } from "./choose";
 import { Details } from "./details";
 import { ArrowTable } from "./arrowtable";
@@ -50,10 +51,11 @@ export function MapView({ place, ranked, names, change: navigate }: ViewProps) {
   const { log } = ranked;
   const sorted = (all: readonly Edge[]) => all.toSorted((a, b) => valueOf(b, measure) - valueOf(a, measure));
   const variant = pathOf(log.variants.top, place.path);
+  const { typeOf } = useSignalTitles(place.workspace);
   // A flow with every activity leaves nothing to choose.
   const flows = useMemo(
-    () => flowsOf(ranked).filter((one) => one.activities.length < ranked.activities.length),
-    [ranked],
+    () => flowsOf(ranked, typeOf).filter((one) => one.activities.length < ranked.activities.length),
+    [ranked, typeOf],
   );
   const flow = currentFlow(flows, place, variant?.path[0] ?? at);
   const scope = useMemo(() => (flow ? within(ranked, flow) : ranked), [ranked, flow]);

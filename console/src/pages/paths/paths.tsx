@@ -5,6 +5,7 @@ import { Button, buttonClass, Choice, Empty, Explanation, Notice, Page, Panel, S
 import { many } from "../../words/numbers";
 import { date, micros, span } from "../../words/times";
 import { type Answered, usePathReports } from "../../api/paths";
+import { useSignalTitles } from "../../api/signal-titles";
 import { type Log, rank } from "./choose";
 import { Conditions, PropertyRows } from "./conditions";
 import { CustomersView } from "./customers";
@@ -136,6 +137,8 @@ const shows: Record<PathView, ComponentType<ViewProps>> = {
 };
 
 export default function PathsPage({ place }: { place: Extract<WorkspaceRoute, { page: "paths" }> }) {
+  // Loaded with the reports, so that the map does not regroup its flows when the titles arrive.
+  useSignalTitles(place.workspace);
   const { view = "map" } = place;
   // A funnel applies the dates to its first step, so customers who started earlier count too.
   const whose = view === "funnel" && !place.during ? { ...place, since: undefined, until: undefined } : place;

@@ -17,6 +17,7 @@ crm.viewing.cancelled: Viewing cancelled
 crm.viewing.completed: Viewing completed
 email.clicked: Email clicked
 email.opened: Email opened
+email.opted_out: Unsubscribe link used
 email.preferences.changed: Preferences changed
 email.unsubscribed: Unsubscribed
 legal.contract.signed: Contract signed
