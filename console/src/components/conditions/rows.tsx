@@ -52,6 +52,8 @@ export interface Vocabulary {
   emails?: readonly (readonly [string, string])[];
   /** Offers counts and sums, which only audiences have. */
   measures?: boolean;
+  /** The condition cannot read the current time, because nothing would evaluate it again. */
+  timeless?: boolean;
 }
 
 interface Editing<T> {
@@ -135,12 +137,11 @@ function ValueInput({ row: { operator, value }, examples, commit }: ValueProps) 
 }
 
 const allOperators = Object.keys(operators) as Operator[];
-/** The filter of a count or sum cannot read the current time. */
 const timeless = allOperators.filter((one) => !isDateOperator(one) || operandOf(one) === "day");
 
 function RowFields({ item: row, subject, known, change }: Editing<Row>) {
   const type = known.typeOf(row.field);
-  const offered = known.measures && subject !== "customer" ? timeless : allOperators;
+  const offered = known.timeless ? timeless : allOperators;
   const update = (parts: Partial<Row>, join?: boolean) =>
     change(editRow(row, parts, known.typeOf(parts.field ?? row.field), offered), join);
   const options = (fitting: boolean) =>
@@ -279,6 +280,7 @@ function MeasureFields({ item, known, change }: Editing<Measure>) {
     known: {
       ...known,
       fields: known.properties.get(item.signal) ?? [],
+      timeless: true,
       typeOf: (field: string) => known.typeOf(field, [item.signal]),
     },
   } as const;

@@ -26,7 +26,7 @@ const variableTypes: Partial<Record<string, FieldType>> = {
   time: "date",
 };
 
-export function Rows({ path, ...rows }: { path: Path } & Omit<RowsProps, "known">) {
+export function Rows({ path, timeless, ...rows }: { path: Path; timeless?: boolean } & Omit<RowsProps, "known">) {
   const { known, value } = useForm();
   const { workspace } = useRoute();
   const audiences = useAudienceOptions(workspace);
@@ -35,7 +35,7 @@ export function Rows({ path, ...rows }: { path: Path } & Omit<RowsProps, "known"
     field.startsWith("vars.")
       ? variableTypes[textOf(valueAt(value, ["variables", field.slice("vars.".length), "type"]))]
       : received(field, signalsAt(value, path));
-  return <ConditionRows {...rows} known={{ ...known, fields: useFields(path), audiences, typeOf }} />;
+  return <ConditionRows {...rows} known={{ ...known, fields: useFields(path), audiences, typeOf, timeless }} />;
 }
 
 interface AudienceFieldProps {

@@ -45,7 +45,7 @@ export function Conditions({ path, label, hint, subject, required, commit }: Con
           <Input code rows={3} aria-label="Expression" value={source} commit={write} />
         </div>
       ) : (
-        <Rows path={path} subject={subject} source={source} change={write} />
+        <Rows path={path} timeless={required} subject={subject} source={source} change={write} />
       )}
       <Messages problems={problems} />
     </div>
