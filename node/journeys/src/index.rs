@@ -174,7 +174,16 @@ impl Work {
                 batch.covered = Some(last);
             }
             Work::Reread(hashes) => {
-                hashes.iter().try_for_each(|hash| read(*hash, *hash))?;
+                // If at least half of a range has changed, reading all of it is cheaper than a seek for each hash.
+                if let [first, .., last] = hashes[..]
+                    && scan::slots(shard, first..=last, 2 * hashes.len())
+                        .1
+                        .is_none()
+                {
+                    read(first, last)?;
+                } else {
+                    hashes.iter().try_for_each(|hash| read(*hash, *hash))?;
+                }
                 batch.hashes = hashes;
             }
         }

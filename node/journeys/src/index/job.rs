@@ -8,6 +8,7 @@ use sojourn_engine::owner::Shard;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::jobs::Job;
 use sojourn_node_runtime::registry::Registry;
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -85,6 +86,7 @@ impl Indexer {
         if behind.is_empty() || bytes >= self.max_bytes {
             return Ok(());
         }
+        behind.sort_by_cached_key(|(_, indexes)| Reverse(indexes.tables.lock().stale.len()));
         let (start, is_busy) = (Instant::now(), stale < changed * SUBSIDED);
         let is_rested = start >= *self.rests_until.lock();
         let has_time = |is_built: bool| {
