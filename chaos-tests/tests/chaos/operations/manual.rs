@@ -29,7 +29,8 @@ async fn the_readme_shows_what_its_commands_print() -> Result<()> {
     let server = Server::start(
         Setup::default()
             .env("SOJOURN_EMAIL__RELAY", &relay.url())
-            .env("SOJOURN_EMAIL__FROM", "shop@example.com"),
+            .env("SOJOURN_EMAIL__FROM", "shop@example.com")
+            .env("SOJOURN_LISTEN__PUBLIC_URL", "https://sojourn.example.com"),
     )
     .await?;
     for step in block("console\n$ sojourn ")?.split("$ sojourn ") {
