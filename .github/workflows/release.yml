@@ -97,5 +97,5 @@ jobs:
           GH_REPO: ${{ github.repository }}
         run: |
           sha256sum -- *.tar.gz *.deb *.whl *.tgz > SHA256SUMS
-          notes="Read the [upgrade notes]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/docs/upgrading.md) before you upgrade."
+          notes="Read the [upgrade notes]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/docs/production/upgrading.md) before you upgrade."
           gh release create "$GITHUB_REF_NAME" --draft --verify-tag --title "$GITHUB_REF_NAME" --notes "$notes" ./*.tar.gz ./*.deb ./*.whl ./*.tgz SHA256SUMS

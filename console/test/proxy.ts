@@ -19,9 +19,9 @@ export function selfSigned(folder: string, name = "localhost") {
   return { cert: readFileSync(join(folder, "cert.pem")), key: readFileSync(join(folder, "key.pem")) };
 }
 
-/** A code block of docs/proxy.md, with its examples replaced. */
+/** A code block of docs/production/proxy.md, with its examples replaced. */
 function fromManual(language: string, replacements: Record<string, string>): string {
-  const page = readFileSync(join(home, "../docs/proxy.md"), "utf8");
+  const page = readFileSync(join(home, "../docs/production/proxy.md"), "utf8");
   let text = page.split(`\`\`\`${language}\n`)[1]?.split("```")[0] ?? "";
   for (const [example, value] of Object.entries(replacements)) {
     if (!text.includes(example)) throw new Error(`the manual's ${language} block no longer has "${example}"`);

@@ -5,16 +5,16 @@ import sys
 from collections import Counter
 
 import server
-from pages import DOCS, Generated, Page, title
+from pages import DOCS, Generated, Page, destination, location, title
 from schema import PACKAGE, Field, Method, Schema, Service, Type
 
 SHARED = "Types"
 ACCESS = {"Public": "None; no credentials are needed", "AnyIdentity": "None; any valid credentials will do"}
 # Descriptions of the scalar fields that mean the same everywhere, for when they have no comment.
 COMMON_FIELDS = {
-    "workspace": "The name of the [workspace](../workspaces.md).",
-    "actor": "[Who made the change](../access.md#who-made-a-change).",
-    "page_size": "The number of items to return in a [page](../api.md#paging).",
+    "workspace": "The name of the [workspace](../admin/workspaces.md).",
+    "actor": "[Who made the change](../admin/access.md#who-made-a-change).",
+    "page_size": "The number of items to return in a [page](../reference/api.md#paging).",
     "page_token": "The previous page's `next_page_token`, or empty for the first page.",
     "next_page_token": "Empty on the last page. A short or empty page is not necessarily the last.",
     "missing_shards": "The shards whose data is missing from this result.",
@@ -26,13 +26,13 @@ def prose(comment: str) -> str:
     parts = re.split(r"(`[^`]+`)", comment)
     for i in range(0, len(parts), 2):
         escaped = re.sub(r"([\\<>\[\]*_~&#])", r"\\\1", parts[i])
-        parts[i] = re.sub(r"\bdocs/([a-z-]+\.md)", manual_link, escaped)
+        parts[i] = re.sub(r"\bdocs/([a-z/-]+\.md)", manual_link, escaped)
     return "".join(parts)
 
 
 def manual_link(mention: re.Match[str]) -> str:
-    page = DOCS / mention[1]
-    return f"[{title(page)}](../{page.name})" if page.exists() else mention[0]
+    page = destination(DOCS / mention[1])
+    return f"[{title(page)}](../{location(page)})" if page.exists() else mention[0]
 
 
 def sentence(comment: str) -> str:
@@ -102,7 +102,7 @@ class Reference:
         pages = [Page(service.name, f"api/{file_name(service.name)}", self.service_page(service)) for service in services]
         shared = ["# Shared types", "Several services use these messages and enums.", *self.types(SHARED, "##")]
         pages.append(Page("Shared types", f"api/{file_name(SHARED)}", "\n\n".join(shared)))
-        rows = [[f"[{service.name}](api/{file_name(service.name)})", summary(service.comment)] for service in services]
+        rows = [[f"[{service.name}](../api/{file_name(service.name)})", summary(service.comment)] for service in services]
         return Generated(f"\n## Services\n\n{table(['Service', 'Purpose'], rows)}\n", pages)
 
     def service_page(self, service: Service) -> str:
@@ -121,7 +121,7 @@ class Reference:
         facts = [
             f"- **HTTP:** {http}",
             f"- **gRPC:** `/{PACKAGE}.{service.name}/{method.name}`",
-            f"- **Permission:** {ACCESS.get(rule, f'[`{rule}`](../access.md#permissions)')}",
+            f"- **Permission:** {ACCESS.get(rule, f'[`{rule}`](../admin/access.md#permissions)')}",
         ]
         parts = [f"## {method.name}", prose(method.comment), "\n".join(facts)]
         for role, name, stream in [

@@ -10,13 +10,14 @@ from pathlib import Path
 from pages import ROOT
 
 MANUAL = {
-    "docs/SUMMARY.md": "# All pages\n\n[Overview](README.md)\n\n- [Access](access.md)\n- [API](api-reference.md)\n"
-    "- [API guide](api.md)\n- [Workspaces](workspaces.md)\n",
+    "docs/SUMMARY.md": "# All pages\n\n[Overview](README.md)\n\n- [Access](admin/access.md)\n"
+    "- [API](reference/api-reference.md)\n- [API guide](reference/api.md)\n- [Workspaces](admin/workspaces.md)\n",
     "docs/README.md": "# Overview\n\n[Example](../examples/a.yaml), [access](access.md#permissions), `[code](gone.md)`, --flag\n",
-    "docs/access.md": "# Access\n\n## Permissions\n\n## Who made a change\n",
-    "docs/api.md": "# API guide\n\n## Paging\n",
-    "docs/workspaces.md": "# Workspaces\n",
-    "docs/api-reference.md": "# API reference\n",
+    "docs/access.md": "See [Access](admin/access.md).\n",
+    "docs/admin/access.md": "# Access\n\n## Permissions\n\n## Who made a change\n",
+    "docs/reference/api.md": "# API guide\n\n## Paging\n",
+    "docs/admin/workspaces.md": "# Workspaces\n",
+    "docs/reference/api-reference.md": "# API reference\n",
     "examples/a.yaml": "journey: welcome\n",
 }
 
@@ -45,6 +46,8 @@ class Build(unittest.TestCase):
         for text in ['href="repository/examples/a.yaml.html"', "<code>[code](gone.md)</code>", "--flag"]:
             self.assertIn(text, index)
         self.assertIn("journey: welcome", (self.site / "repository/examples/a.yaml.html").read_text())
+        self.assertIn('href="admin/access.html#permissions"', index)
+        self.assertIn("URL=admin/access.html", (self.site / "access.html").read_text())
 
         signals = (self.site / "api/signals.html").read_text()
         for text in ["POST /api/v1/signals/send-batch", "signals.send", "<strong>Required.</strong>", "#sojourn.v1.Receipt"]:
@@ -53,14 +56,15 @@ class Build(unittest.TestCase):
         self.assertNotIn("GetNodeState", (self.site / "api/access.html").read_text())
 
     def test_every_kind_of_problem_fails_the_build(self) -> None:
-        links = "[a](gone.md) [b](README.md#gone) [c](#absent) ![d](https://example.org/d.png)\n"
-        result = self.build({"docs/access.md": MANUAL["docs/access.md"] + links, "docs/unlisted.md": "# Unlisted\n"})
+        links = "[a](gone.md) [b](../README.md#gone) [c](#absent) ![d](https://example.org/d.png)\n"
+        page = "docs/admin/access.md"
+        result = self.build({page: MANUAL[page] + links, "docs/unlisted.md": "# Unlisted\n"})
         expected = [
             "docs/unlisted.md: missing from the sidebar; add it to docs/SUMMARY.md",
-            "docs/access.md: broken link: gone.md",
-            "docs/access.md: broken anchor: index.md#gone",
-            "docs/access.md: broken anchor: #absent",
-            "docs/access.md: loads https://example.org/d.png from another host",
+            "docs/admin/access.md: broken link: gone.md",
+            "docs/admin/access.md: broken anchor: ../index.md#gone",
+            "docs/admin/access.md: broken anchor: #absent",
+            "docs/admin/access.md: loads https://example.org/d.png from another host",
         ]
         self.assertEqual((result.returncode, result.stderr.splitlines()), (1, expected))
         self.assertFalse(self.site.exists())

@@ -25,8 +25,9 @@ install -D -m 644 packaging/systemd/sojourn.service "$root/usr/lib/systemd/syste
 install -D -m 644 packaging/systemd/sojourn.sysusers "$root/usr/lib/sysusers.d/sojourn.conf"
 install -D -m 640 packaging/debian/sojourn.toml "$root/etc/sojourn/sojourn.toml"
 install -D -m 644 LICENSE "$root/usr/share/doc/sojourn/copyright"
-install -m 644 docs/*.md "$root/usr/share/doc/sojourn"
-install -D -m 644 -t "$root/usr/share/doc/sojourn/guides" docs/guides/*.md
+find docs -name '*.md' | while read -r page; do
+    install -D -m 644 "$page" "$root/usr/share/doc/sojourn/${page#docs/}"
+done
 install -D -m 644 packaging/prometheus/rules.yml "$root/usr/share/sojourn/prometheus-rules.yml"
 for target in bash:bash-completion/completions/sojourn zsh:zsh/vendor-completions/_sojourn \
     fish:fish/vendor_completions.d/sojourn.fish; do

@@ -1,4 +1,4 @@
-# Makes the Prometheus Operator scrape every pod, ready or not. docs/install.md explains the secret that it needs.
+# Makes the Prometheus Operator scrape every pod, ready or not. docs/production/install.md explains the secret that it needs.
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:

@@ -53,7 +53,7 @@ spec:
             - --config=/etc/sojourn/sojourn.toml
             - --advertise=$(POD_NAME).sojourn-nodes.$(POD_NAMESPACE).svc
             - --zone=$(ZONE)
-          # The backup location and its credentials; see docs/install.md.
+          # The backup location and its credentials; see docs/production/install.md.
           envFrom:
             - secretRef: { name: sojourn-backup, optional: true }
           env:

@@ -1,4 +1,4 @@
-# Prometheus alert rules for Sojourn; see docs/monitor.md.
+# Prometheus alert rules for Sojourn; see docs/production/monitor.md.
 # They expect one job per cluster, with "sojourn" in its name, and a scrape at least every 30 seconds.
 groups:
   - name: sojourn-availability

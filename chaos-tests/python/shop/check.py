@@ -132,7 +132,7 @@ class Shop:
             self.checker.equal(place, group["group"], label)
             for name, wanted in zip(("customers", "signals", "without_amount", "total", "mean"), numbers, strict=True):
                 self.checker.number(f"{place} [{label}, {name}]", float(group[name]), wanted)
-        # The confidence sequence of docs/experiments.md.
+        # The confidence sequence of docs/journeys/experiments.md.
         sizes, means, variances = ([row[k] for row in rows] for k in (1, 5, 6))
         v, t = variances[0] / sizes[0] + variances[1] / sizes[1], 0.004 * sum(variances) / 2
         margin = math.sqrt(v * (1 + v / t) * math.log((1 + t / v) / 0.05**2))

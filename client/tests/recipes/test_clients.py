@@ -1,4 +1,4 @@
-"""The clients in docs/grpc.md, and the TypeScript SDK under Jest."""
+"""The clients in docs/reference/grpc.md, and the TypeScript SDK under Jest."""
 
 from support import PROJECT, Case, blocks
 
@@ -16,18 +16,18 @@ test("sends and queries", async () => {
 
 class Clients(Case):
     def test_grpcurl(self):
-        [commands] = blocks("grpc.md", "grpcurl")
+        [commands] = blocks("reference/grpc.md", "grpcurl")
         for script in commands, commands.replace("Signals/Send", "Signals/SendStream").replace("ada", "bea"):
             self.assertRegex(self.execute("bash", "-ec", script), r'"plan": {\s*"string": "pro"')
 
     def test_python_stubs_work_beside_the_sdk(self):
-        generate, program = blocks("grpc.md", "Python")
+        generate, program = blocks("reference/grpc.md", "Python")
         self.execute("bash", "-ec", generate)
         (self.folder / "main.py").write_text(program + "from sojourn import Sojourn\n")
         self.assertRegex(self.execute("python", "main.py"), "(signed_up|nudged) team\n")
 
     def test_node_cannot_send_empty_data_by_mistake(self):
-        [program] = blocks("grpc.md", "Node")
+        [program] = blocks("reference/grpc.md", "Node")
         node = "node", "--input-type=module", "-e"
         for mistake in '{ data: { plan: "free" } }', '{ plan: "free" }', 'JSON.stringify({ plan: "free" })':
             wrong = program.replace('{ data: JSON.stringify({ plan: "free" }) }', mistake)

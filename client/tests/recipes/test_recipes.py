@@ -1,4 +1,4 @@
-"""The programs in docs/recipes.md."""
+"""The programs in docs/measure/recipes.md."""
 
 import json
 import socket
@@ -50,7 +50,7 @@ class Recipes(Case):
         for message in messages:
             producer.produce("orders", message, partition=0)
         self.assertEqual(producer.flush(PATIENCE), 0)
-        [program] = blocks("recipes.md", "Kafka and NATS")
+        [program] = blocks("measure/recipes.md", "Kafka and NATS")
         # This broker waits for a whole session before it lets a restarted consumer join.
         program = program.replace('"group.id"', '"session.timeout.ms": 20_000, "group.id"')
 
@@ -72,7 +72,7 @@ class Recipes(Case):
         self.assertEqual(ids, {f"orders/0/{50 + number * 90}" for number in range(len(BAD_MESSAGES))})
 
     def test_dlt_loads_everything_and_then_only_the_changes(self):
-        [program] = blocks("recipes.md", "A warehouse with dlt")
+        [program] = blocks("measure/recipes.md", "A warehouse with dlt")
 
         def load(program=program):
             (self.folder / "load.py").write_text(program)
@@ -103,7 +103,7 @@ class Recipes(Case):
 
     def test_the_outbox_survives_an_outage_and_an_invalid_signal(self):
         outbox = {}
-        exec(blocks("recipes.md", "An outbox for web requests")[0], outbox)
+        exec(blocks("measure/recipes.md", "An outbox for web requests")[0], outbox)
         db = sqlite3.connect(":memory:")
         self.addCleanup(db.close)
         db.execute(outbox["SCHEMA"])

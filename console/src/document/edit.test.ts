@@ -241,7 +241,7 @@ function random(seed: number): (below: number) => number {
 function journeys(): [string, string][] {
   const files = readdirSync(examples, { recursive: true, encoding: "utf8" }).filter((f) => f.endsWith(".yaml"));
   const found: [string, string][] = files.map((f) => [f, readFileSync(join(examples, f), "utf8")]);
-  const language = readFileSync(join(examples, "../docs/language.md"), "utf8");
+  const language = readFileSync(join(examples, "../docs/reference/language.md"), "utf8");
   [...language.matchAll(/```yaml\n([\s\S]*?)```/g)].forEach((m, i) => found.push([`language.md, ${i}`, m[1] ?? ""]));
   found.push(
     ["colour as JSON", JSON.stringify(parse(colour), null, 2)],

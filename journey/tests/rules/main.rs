@@ -1,4 +1,4 @@
-//! Table-driven tests of the rules. Every statement in docs/language.md about the effect of a signal, timer or command has a
+//! Table-driven tests of the rules. Every statement in docs/reference/language.md about the effect of a signal, timer or command has a
 //! case here.
 
 mod actions;

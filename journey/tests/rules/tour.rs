@@ -1,4 +1,4 @@
-//! Runs the example in docs/language.md from entry to end.
+//! Runs the example in docs/reference/language.md from entry to end.
 
 use crate::helper::check;
 

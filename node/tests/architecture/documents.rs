@@ -115,7 +115,7 @@ fn variant(line: &str) -> Option<String> {
 
 #[test]
 fn what_the_architecture_names_is_there() {
-    let pages = ["ARCHITECTURE.md", "docs/extending.md", "docs/invariants.md"];
+    let pages = ["ARCHITECTURE.md", "docs/develop/extending.md", "docs/develop/invariants.md"];
     let prose = prose(&pages.map(read).concat());
     let root = root();
     let defined = defined();
@@ -301,8 +301,8 @@ fn the_rust_sdk_example_is_a_doc_test() {
         .filter_map(|l| l.strip_prefix("//!"))
         .map(|l| l.trim().to_owned())
         .collect();
-    let programs = blocks(&read("docs/rust-sdk.md"), "rust");
-    assert_eq!(programs.len(), 1, "one program in docs/rust-sdk.md");
+    let programs = blocks(&read("docs/reference/rust-sdk.md"), "rust");
+    assert_eq!(programs.len(), 1, "one program in docs/reference/rust-sdk.md");
     let strange: Vec<&str> = programs[0]
         .text
         .lines()
@@ -324,7 +324,7 @@ fn names_after<'a>(text: &'a str, mark: &str) -> BTreeSet<&'a str> {
 #[test]
 fn every_alert_rule_is_documented_and_tested() {
     let (guide, tests) = (
-        read("docs/monitor.md"),
+        read("docs/production/monitor.md"),
         read("packaging/prometheus/rules.test.yml"),
     );
     let rules = read("packaging/prometheus/rules.yml");
@@ -357,7 +357,7 @@ fn the_guide_the_dashboard_and_the_rules_name_real_metrics() {
         .collect();
     let dashboard = read("docs/grafana/sojourn.json").replace('\\', "");
     for (page, text) in [
-        ("monitor.md", read("docs/monitor.md")),
+        ("monitor.md", read("docs/production/monitor.md")),
         ("grafana/sojourn.json", dashboard),
         ("rules.yml", read("packaging/prometheus/rules.yml")),
     ] {

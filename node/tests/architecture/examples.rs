@@ -66,15 +66,15 @@ fn every_test_file_of_an_example_passes() {
 /// The page for designers: each journey in it is complete, and each test file in it is for the journey above it.
 #[test]
 fn the_journeys_of_the_language_page_compile_and_pass() {
-    let (journeys, tests) = check_page("docs/language.md");
+    let (journeys, tests) = check_page("docs/reference/language.md");
     assert!(
         journeys >= 4 && tests >= 2,
         "{journeys} journeys, {tests} test files"
     );
-    for page in ["docs/reminders.md", "docs/tasks.md"] {
+    for page in ["docs/journeys/reminders.md", "docs/journeys/tasks.md"] {
         assert_eq!(check_page(page), (1, 1), "{page}");
     }
-    assert_eq!(check_page("docs/journey-tests.md"), (2, 6));
+    assert_eq!(check_page("docs/journeys/journey-tests.md"), (2, 6));
 }
 
 /// Compiles a page's journeys and runs its tests. Returns how many of each it has.

@@ -1,4 +1,4 @@
-//! Checks docs/rust-sdk.md: the SDK is small without the commands, and the example compiles from a git URL.
+//! Checks docs/reference/rust-sdk.md: the SDK is small without the commands, and the example compiles from a git URL.
 
 use crate::examples::blocks;
 use crate::{read, root};
@@ -33,7 +33,7 @@ fn without_the_commands_the_sdk_is_small() {
 #[test]
 #[ignore = "slow: compiles the SDK twice"]
 fn the_program_compiles_from_git_with_and_without_the_commands() {
-    let page = read("docs/rust-sdk.md");
+    let page = read("docs/reference/rust-sdk.md");
     let needs = &blocks(&page, "toml")[0].text;
     let program = &blocks(&page, "rust")[0].text;
     let lean = ", default-features = false";

@@ -1,4 +1,4 @@
-//! The JSON API: its encoding, its errors, its permissions, and the examples in docs/api.md.
+//! The JSON API: its encoding, its errors, its permissions, and the examples in docs/reference/api.md.
 
 use crate::support::guarded::Guarded;
 use crate::support::{publish, says, skipped};
@@ -213,7 +213,7 @@ async fn the_examples_of_the_api_guide_work() -> Result<()> {
         }
     }
     let api = Api::start(WELCOME, "application").await?;
-    let guide = std::fs::read_to_string(binary::workspace().join("docs/api.md"))?;
+    let guide = std::fs::read_to_string(binary::workspace().join("docs/reference/api.md"))?;
     let run = async |language: &str, program: &str, flags: &[&str]| -> Result<String> {
         let block = guide.split(&format!("```{language}\n")).nth(1);
         let code = block.and_then(|rest| rest.split("```").next());

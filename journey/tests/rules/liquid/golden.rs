@@ -1,4 +1,4 @@
-//! Runs the Golden Liquid suite, which is not part of this repository. See `docs/liquid.md`.
+//! Runs the Golden Liquid suite, which is not part of this repository. See `docs/reference/liquid.md`.
 
 use super::with_scope;
 use serde_json::Value;
