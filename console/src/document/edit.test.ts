@@ -241,8 +241,10 @@ function random(seed: number): (below: number) => number {
 function journeys(): [string, string][] {
   const files = readdirSync(examples, { recursive: true, encoding: "utf8" }).filter((f) => f.endsWith(".yaml"));
   const found: [string, string][] = files.map((f) => [f, readFileSync(join(examples, f), "utf8")]);
-  const language = readFileSync(join(examples, "../docs/reference/language.md"), "utf8");
-  [...language.matchAll(/```yaml\n([\s\S]*?)```/g)].forEach((m, i) => found.push([`language.md, ${i}`, m[1] ?? ""]));
+  const language = ["journeys/write", "reference/language", "reference/expressions", "reference/actions"]
+    .map((page) => readFileSync(join(examples, `../docs/${page}.md`), "utf8"))
+    .join("");
+  [...language.matchAll(/```yaml\n([\s\S]*?)```/g)].forEach((m, i) => found.push([`the manual, ${i}`, m[1] ?? ""]));
   found.push(
     ["colour as JSON", JSON.stringify(parse(colour), null, 2)],
     ["colour on one line", JSON.stringify(parse(colour))],

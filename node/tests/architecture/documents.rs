@@ -115,7 +115,11 @@ fn variant(line: &str) -> Option<String> {
 
 #[test]
 fn what_the_architecture_names_is_there() {
-    let pages = ["ARCHITECTURE.md", "docs/develop/extending.md", "docs/develop/invariants.md"];
+    let pages = [
+        "ARCHITECTURE.md",
+        "docs/develop/extending.md",
+        "docs/develop/invariants.md",
+    ];
     let prose = prose(&pages.map(read).concat());
     let root = root();
     let defined = defined();
@@ -302,7 +306,11 @@ fn the_rust_sdk_example_is_a_doc_test() {
         .map(|l| l.trim().to_owned())
         .collect();
     let programs = blocks(&read("docs/reference/rust-sdk.md"), "rust");
-    assert_eq!(programs.len(), 1, "one program in docs/reference/rust-sdk.md");
+    assert_eq!(
+        programs.len(),
+        1,
+        "one program in docs/reference/rust-sdk.md"
+    );
     let strange: Vec<&str> = programs[0]
         .text
         .lines()

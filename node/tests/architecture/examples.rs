@@ -66,7 +66,15 @@ fn every_test_file_of_an_example_passes() {
 /// The page for designers: each journey in it is complete, and each test file in it is for the journey above it.
 #[test]
 fn the_journeys_of_the_language_page_compile_and_pass() {
-    let (journeys, tests) = check_page("docs/reference/language.md");
+    let pages = [
+        "docs/journeys/write.md",
+        "docs/reference/language.md",
+        "docs/reference/expressions.md",
+        "docs/reference/actions.md",
+    ];
+    let counts = pages.map(check_page);
+    let journeys: usize = counts.iter().map(|count| count.0).sum();
+    let tests: usize = counts.iter().map(|count| count.1).sum();
     assert!(
         journeys >= 4 && tests >= 2,
         "{journeys} journeys, {tests} test files"

@@ -50,7 +50,11 @@ async fn the_readme_shows_what_its_commands_print() -> Result<()> {
 #[test]
 #[ignore = "slow: takes two minutes and the default ports; needs bash, curl and openssl"]
 fn the_manual_for_operators_can_be_followed() -> Result<()> {
-    let page = std::fs::read_to_string(binary::workspace().join("docs/production/operate.md"))?;
+    // Each page continues with the cluster that the previous one left.
+    let mut page = String::new();
+    for name in ["operate.md", "backups.md", "upgrading.md", "recovery.md"] {
+        page += &std::fs::read_to_string(binary::workspace().join("docs/production").join(name))?;
+    }
     let blocks = page
         .split("```sh\n")
         .skip(1)
