@@ -1,7 +1,8 @@
 //! A shard's two in-memory indexes, of [executions](crate::executions::rows) and of [customers](crate::customers::texts).
 //!
-//! One pass builds both, for all workspaces. After that, only the customers who change are read again. A background [`job`] does
-//! this ahead of time on the shard's owner, and each query first does whatever is left, so it never sees an outdated row.
+//! A first pass builds each, for all workspaces. After that, only the customers who change are read again. A background [`job`]
+//! does this ahead of time on the shard's owner. Each query first does whatever is left of the [`Part`] that it needs, so it
+//! never sees an outdated row.
 
 pub(crate) mod job;
 mod table;
@@ -9,6 +10,7 @@ mod table;
 pub(crate) use table::{Block, Table};
 
 use crate::customers::texts::{self, TextBlock};
+use crate::executions::filter::Filter;
 use crate::executions::rows::{self, Executions};
 use parking_lot::{Mutex, MutexGuard};
 use sojourn_engine::owner::Shard;
@@ -20,8 +22,25 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Instant;
 
-/// The hashes that are read between two checks of the deadline.
-const BATCH: usize = 256;
+/// The rows that a query needs. It does not wait for any others.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Part {
+    /// Active and held executions, which are read from memory.
+    Running,
+    /// All executions. The ended ones are on disk, and can far outnumber the others.
+    Executions,
+    Customers,
+}
+
+impl Part {
+    /// The number of hashes to read between two checks of the deadline.
+    fn batch_size(self) -> usize {
+        match self {
+            Part::Running => 1_024,
+            Part::Executions | Part::Customers => 256,
+        }
+    }
+}
 
 #[derive(Default)]
 pub(crate) struct Indexes {
@@ -34,14 +53,20 @@ pub(crate) struct Indexes {
 pub(crate) struct Tables {
     pub executions: Table<Executions>,
     pub customers: Table<TextBlock>,
-    /// The last hash that the first pass has covered.
-    covered: Option<u64>,
-    /// Covered hashes that have to be read again.
-    stale: BTreeSet<u64>,
+    /// Indexed by [`Part`]. `Running` is never behind `Executions`, so it never replaces a complete set of rows.
+    progress: [Progress; 3],
     /// Changes whenever a batch that was read without the lock may have become outdated.
     version: u64,
     /// Whether the job has met an error. It then leaves the work to queries, until one of them gets further.
     has_failed: bool,
+}
+
+#[derive(Default)]
+struct Progress {
+    /// The last hash that the first pass has covered.
+    covered: Option<u64>,
+    /// Covered hashes that have to be read again.
+    stale: BTreeSet<u64>,
 }
 
 enum Work {
@@ -84,27 +109,27 @@ impl Indexes {
         indexes
     }
 
-    /// Brings the tables up to date, as far as `until` allows. This blocks.
+    /// Brings a part of the tables up to date, as far as `until` allows. This blocks.
     ///
     /// # Errors
     /// A customer cannot be read.
     pub fn current(
         &self,
         shard: &Shard,
+        part: Part,
         until: Instant,
     ) -> Result<MutexGuard<'_, Tables>, ReadError> {
         let mut tables = self.tables.lock();
         self.take_changes(&mut tables);
-        while let Some(work) = tables.work() {
-            tables.insert(work.read(shard)?);
-            if tables.unread().is_none() || Instant::now() >= until {
+        while let Some(work) = tables.work(part) {
+            tables.insert(part, work.read(shard, part)?);
+            if tables.unread(part).is_none() || Instant::now() >= until {
                 break;
             }
             // Concurrent queries take turns at the same work, and each can stop at its own deadline.
             MutexGuard::bump(&mut tables);
         }
-        let outdated = Vec::from_iter(tables.stale.iter().copied());
-        tables.remove(&outdated);
+        tables.remove_outdated(part);
         Ok(tables)
     }
 
@@ -115,8 +140,10 @@ impl Indexes {
             if is_erased {
                 tables.remove(&[hash]);
             }
-            if Some(hash) <= tables.covered {
-                tables.stale.insert(hash);
+            for progress in &mut tables.progress {
+                if Some(hash) <= progress.covered {
+                    progress.stale.insert(hash);
+                }
             }
         }
         tables.version += 1;
@@ -124,31 +151,81 @@ impl Indexes {
     }
 }
 
-impl Tables {
-    /// The first hash that may lack rows, if time ran out.
-    pub fn unread(&self) -> Option<u64> {
-        self.stale.first().copied().or(self.uncovered())
-    }
-
+impl Progress {
     fn uncovered(&self) -> Option<u64> {
         self.covered.map_or(Some(0), |last| last.checked_add(1))
     }
 
-    fn work(&self) -> Option<Work> {
-        let stale = || Work::Reread(self.stale.iter().take(BATCH).copied().collect());
-        self.unread()
-            .map(|_| self.uncovered().map_or_else(stale, Work::Extend))
-    }
-
-    fn insert(&mut self, batch: Batch) {
-        self.executions.replace(&batch.hashes, batch.executions);
-        self.customers.replace(&batch.hashes, batch.customers);
+    fn advance(&mut self, batch: &Batch) {
         for hash in &batch.hashes {
             self.stale.remove(hash);
         }
         self.covered = self.covered.max(batch.covered);
+    }
+}
+
+impl Tables {
+    /// The first hash that may lack rows, if time ran out.
+    pub fn unread(&self, part: Part) -> Option<u64> {
+        let progress = &self.progress[part as usize];
+        progress.stale.first().copied().or(progress.uncovered())
+    }
+
+    /// Whether every first pass has finished.
+    fn is_built(&self) -> bool {
+        self.progress.iter().all(|part| part.uncovered().is_none())
+    }
+
+    /// The number of customers that have to be read again.
+    fn backlog(&self) -> usize {
+        self.progress
+            .iter()
+            .map(|part| part.stale.len())
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// The part that the job works on next.
+    fn furthest_behind(&self) -> Part {
+        std::cmp::max_by_key(Part::Customers, Part::Executions, |part| {
+            let progress = &self.progress[*part as usize];
+            (progress.uncovered().is_some(), progress.stale.len())
+        })
+    }
+
+    fn work(&self, part: Part) -> Option<Work> {
+        let progress = &self.progress[part as usize];
+        let stale = progress.stale.iter().take(part.batch_size());
+        let reread = || Work::Reread(stale.copied().collect());
+        self.unread(part)
+            .map(|_| progress.uncovered().map_or_else(reread, Work::Extend))
+    }
+
+    fn insert(&mut self, part: Part, batch: Batch) {
+        self.has_failed &= part != self.furthest_behind();
+        self.progress[part as usize].advance(&batch);
+        if part == Part::Executions {
+            self.progress[Part::Running as usize].advance(&batch);
+        }
+        match part {
+            Part::Customers => self.customers.replace(&batch.hashes, batch.customers),
+            Part::Running | Part::Executions => {
+                self.executions.replace(&batch.hashes, batch.executions)
+            }
+        }
         self.version += 1;
-        self.has_failed = false;
+    }
+
+    /// Removes the rows that were read before their customer's last change.
+    fn remove_outdated(&mut self, part: Part) {
+        let progress = &self.progress;
+        let stale = |part: Part| Vec::from_iter(progress[part as usize].stale.iter().copied());
+        match part {
+            Part::Customers => self.customers.replace(&stale(part), Vec::new()),
+            Part::Running | Part::Executions => {
+                self.executions.replace(&stale(Part::Running), Vec::new())
+            }
+        }
     }
 
     fn remove(&mut self, hashes: &[u64]) {
@@ -159,15 +236,26 @@ impl Tables {
 }
 
 impl Work {
-    fn read(self, shard: &Shard) -> Result<Batch, ReadError> {
+    fn read(self, shard: &Shard, part: Part) -> Result<Batch, ReadError> {
         let mut batch = Batch::default();
-        let mut read = |first: u64, last: u64| {
-            rows::read(shard, first..=last, &mut batch.executions)?;
-            texts::read(shard, first..=last, &mut batch.customers)
+        let mut read = |first: u64, last: u64| match part {
+            Part::Running => rows::read(
+                shard,
+                &Filter::running(),
+                first..=last,
+                &mut batch.executions,
+            ),
+            Part::Executions => rows::read(
+                shard,
+                &Filter::EVERYTHING,
+                first..=last,
+                &mut batch.executions,
+            ),
+            Part::Customers => texts::read(shard, first..=last, &mut batch.customers),
         };
         match self {
             Work::Extend(first) => {
-                let (slots, next) = scan::slots(shard, first..=u64::MAX, BATCH);
+                let (slots, next) = scan::slots(shard, first..=u64::MAX, part.batch_size());
                 let last = next.map_or(u64::MAX, |next| next - 1);
                 read(first, last)?;
                 batch.hashes = slots.into_iter().map(|(hash, _)| hash).collect();
@@ -198,18 +286,62 @@ mod tests {
     use sojourn_journey::signal::Identifier;
 
     #[test]
+    fn a_part_is_complete_without_waiting_for_the_others() {
+        let indexes = Indexes::default();
+        let mut tables = indexes.tables.lock();
+        let mut unread_after = |part: Part, hashes: &[u64], covered: Option<u64>| {
+            indexes.take_changes(&mut tables);
+            let batch = Batch {
+                hashes: hashes.to_vec(),
+                covered,
+                ..Batch::default()
+            };
+            tables.insert(part, batch);
+            [Part::Running, Part::Executions, Part::Customers].map(|part| tables.unread(part))
+        };
+        let end = Some(u64::MAX);
+        assert_eq!(
+            unread_after(Part::Executions, &[3], Some(4)),
+            [Some(5), Some(5), Some(0)]
+        );
+        assert_eq!(
+            unread_after(Part::Running, &[7], end),
+            [None, Some(5), Some(0)]
+        );
+
+        indexes.changed(3, false);
+        indexes.changed(7, false);
+        assert_eq!(
+            unread_after(Part::Running, &[3], None),
+            [Some(7), Some(3), Some(0)]
+        );
+        assert_eq!(
+            unread_after(Part::Executions, &[7], end),
+            [None, Some(3), Some(0)]
+        );
+        assert_eq!(
+            unread_after(Part::Customers, &[3, 7], end),
+            [None, Some(3), None]
+        );
+        assert_eq!(unread_after(Part::Executions, &[3], None), [None; 3]);
+    }
+
+    #[test]
     fn an_erasure_removes_only_its_own_row_and_voids_a_batch_in_progress() {
         let (indexes, hashes) = (Indexes::default(), vec![1, 2, 3]);
         let customer = Customer::new(Identifier::new("id", "ann").unwrap());
         let entries = hashes
             .iter()
             .map(|hash| (*hash, texts::Entry::new("shop", &customer)));
-        indexes.tables.lock().insert(Batch {
-            customers: entries.collect(),
-            hashes,
-            covered: Some(u64::MAX),
-            ..Batch::default()
-        });
+        indexes.tables.lock().insert(
+            Part::Customers,
+            Batch {
+                customers: entries.collect(),
+                hashes,
+                covered: Some(u64::MAX),
+                ..Batch::default()
+            },
+        );
         let version = indexes.tables.lock().version;
         indexes.changed(1, true);
         let mut tables = indexes.tables.lock();

@@ -2,7 +2,7 @@
 
 use super::texts::{self, identifiers};
 use crate::executions::{reading, unreadable};
-use crate::index::{Block, Indexes, Tables};
+use crate::index::{Block, Indexes, Part, Tables};
 use memchr::memmem::Finder;
 use sojourn_engine::convert::value::identifier_to;
 use sojourn_engine::history::stream_index::workspace_hash;
@@ -99,7 +99,7 @@ impl Wanted {
             first.pop();
         }
         let hashes = first.into_iter().map(|(_, hash)| hash).collect();
-        (hashes, has_more || tables.unread().is_some())
+        (hashes, has_more || tables.unread(Part::Customers).is_some())
     }
 
     /// Tests a text from [`identifiers`].
@@ -120,7 +120,7 @@ fn of_shard(
     until: Instant,
 ) -> Result<v1::FindCustomersResponse, ReadError> {
     let indexes = Indexes::of(shard);
-    let tables = indexes.current(shard, until);
+    let tables = indexes.current(shard, Part::Customers, until);
     let (mut hashes, more) = tables.map(|tables| wanted.first(&tables))?;
     hashes.sort_unstable();
     hashes.dedup();

@@ -4,7 +4,7 @@
 use super::texts;
 use crate::executions::list::page_of;
 use crate::executions::{reading, unreadable};
-use crate::index::{Block, Indexes, Tables};
+use crate::index::{Block, Indexes, Part, Tables};
 use crate::walk::{PAGE_BYTES, Walk, progress};
 use memchr::memmem::Finder;
 use prost::Message;
@@ -176,9 +176,16 @@ impl Search {
         }
         // Updating the index must leave time to fill the page.
         let (now, indexes) = (Instant::now(), Indexes::of(shard));
-        match indexes.current(shard, now + walk.until.saturating_duration_since(now) / 2) {
-            Ok(tables) => (self.candidates_in(&tables, walk.from), tables.unread()),
-            // The scan reports the error, unless it concerns only executions.
+        match indexes.current(
+            shard,
+            Part::Customers,
+            now + walk.until.saturating_duration_since(now) / 2,
+        ) {
+            Ok(tables) => (
+                self.candidates_in(&tables, walk.from),
+                tables.unread(Part::Customers),
+            ),
+            // The scan reports the error when it reaches that customer.
             Err(_) => (Vec::new(), Some(walk.from)),
         }
     }
@@ -213,7 +220,7 @@ impl Search {
                 found[start..].sort_unstable();
             }
         }
-        let unread = tables.unread();
+        let unread = tables.unread(Part::Customers);
         found.dedup_by_key(|(hash, _)| *hash);
         found.retain(|(hash, _)| *hash >= from && unread.is_none_or(|end| *hash < end));
         found

@@ -35,6 +35,20 @@ impl Filter {
         parts: Vec::new(),
     };
 
+    /// Selects the active and held executions of all workspaces.
+    pub fn running() -> Filter {
+        Filter {
+            workspace: String::new(),
+            parts: vec![Criteria {
+                statuses: vec![Stands::Active, Stands::Held],
+                customers: Vec::new(),
+                keys: Vec::new(),
+                condition: None,
+                wire: v1::ExecutionFilter::default(),
+            }],
+        }
+    }
+
     pub fn covers(&self, workspace: &str) -> bool {
         self.workspace.is_empty() || self.workspace == workspace
     }

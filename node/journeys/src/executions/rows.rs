@@ -3,7 +3,7 @@
 use super::filter::Filter;
 use super::list::{ListPosition, walk, walk_between};
 use super::unreadable;
-use crate::index::{Block, Indexes, Table};
+use crate::index::{Block, Indexes, Part, Table};
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::filter::{Standing, Times};
 use sojourn_engine::shard::read::ReadError;
@@ -42,10 +42,11 @@ fn entry(workspace: &str, place: ListPosition, e: &Execution) -> (u64, Entry) {
 /// Reads the rows of a range of hashes.
 pub(crate) fn read(
     shard: &Shard,
+    filter: &Filter,
     hashes: RangeInclusive<u64>,
     to: &mut Vec<(u64, Entry)>,
 ) -> Result<(), ReadError> {
-    walk_between(shard, &Filter::EVERYTHING, hashes, |workspace, place, e| {
+    walk_between(shard, filter, hashes, |workspace, place, e| {
         to.push(entry(workspace, place, e))
     })
 }
@@ -170,14 +171,18 @@ pub(super) fn select<T>(
     query: impl FnOnce(&Selection<'_>) -> T,
 ) -> Result<T, Status> {
     let indexes = Indexes::of(shard);
-    // Damaged history stops the index, but a scan of running executions does not need history.
+    let part = match filter.may_have_ended() {
+        true => Part::Executions,
+        false => Part::Running,
+    };
+    // The scan reports any error, unless it concerns only another workspace.
     if filter.fits_rows()
-        && let Ok(tables) = indexes.current(shard, until)
+        && let Ok(tables) = indexes.current(shard, part, until)
     {
         return Ok(query(&Selection {
             table: &tables.executions,
             filter,
-            is_partial: tables.unread().is_some(),
+            is_partial: tables.unread(part).is_some(),
         }));
     }
     let (mut table, mut rows) = (Table::<Executions>::default(), Executions::default());

@@ -72,21 +72,21 @@ impl Indexer {
             let indexes = Indexes::of(&shard);
             let mut tables = indexes.tables.lock();
             changed += indexes.take_changes(&mut tables);
-            stale += tables.stale.len();
-            built += u64::from(tables.uncovered().is_none());
+            stale += tables.backlog();
+            built += u64::from(tables.is_built());
             bytes += (tables.executions.bytes() + tables.customers.bytes()) as u64;
-            if tables.unread().is_some() && !tables.has_failed {
+            if tables.unread(tables.furthest_behind()).is_some() && !tables.has_failed {
                 behind.push((shard, indexes.clone()));
             }
         }
         if stale <= SMALL_BACKLOG {
-            behind.retain(|(_, indexes)| indexes.tables.lock().uncovered().is_some());
+            behind.retain(|(_, indexes)| !indexes.tables.lock().is_built());
         }
         *self.status.lock() = (built, bytes);
         if behind.is_empty() || bytes >= self.max_bytes {
             return Ok(());
         }
-        behind.sort_by_cached_key(|(_, indexes)| Reverse(indexes.tables.lock().stale.len()));
+        behind.sort_by_cached_key(|(_, indexes)| Reverse(indexes.tables.lock().backlog()));
         let (start, is_busy) = (Instant::now(), stale < changed * SUBSIDED);
         let is_rested = start >= *self.rests_until.lock();
         let has_time = |is_built: bool| {
@@ -107,12 +107,12 @@ impl Indexer {
 /// Reads batches without holding the lock, so that no query waits for this thread to get a processor.
 fn advance(shard: &Shard, indexes: &Indexes, has_time: impl Fn(bool) -> bool) {
     let mut tables = indexes.tables.lock();
-    while has_time(tables.uncovered().is_none())
-        && let Some(work) = tables.work()
+    while has_time(tables.is_built())
+        && let Some(work) = tables.work(tables.furthest_behind())
     {
-        let version = tables.version;
-        match MutexGuard::unlocked(&mut tables, || work.read(shard)) {
-            Ok(batch) if tables.version == version => tables.insert(batch),
+        let (part, version) = (tables.furthest_behind(), tables.version);
+        match MutexGuard::unlocked(&mut tables, || work.read(shard, part)) {
+            Ok(batch) if tables.version == version => tables.insert(part, batch),
             Ok(_) => {}
             Err(error) => {
                 tracing::warn!(shard = shard.number, %error, "cannot index a customer");
