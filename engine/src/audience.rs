@@ -122,23 +122,25 @@ pub fn caught_up(
     now: Time,
 ) -> Result<Customer, ReadError> {
     let mut customer = Customer::clone(&record.customer);
-    audiences.catch_up(&mut customer, fill(context, audiences, hash, record)?, now);
+    let mut reading = Reading::for_audiences(context, audiences, record);
+    if !audiences.is_empty() && !audiences.is_current(&customer) {
+        reading.read_all(context, hash, record)?;
+    }
+    audiences.catch_up(&mut customer, reading.into_fill(context, record), now);
     Ok(customer)
 }
 
-/// Reads the history that a committed record needs to catch up with `audiences`. Blocks.
+/// Completes a fill from a committed record's history. Blocks.
 ///
 /// # Errors
 /// The customer's history cannot be read.
-pub fn fill(
+pub fn filled(
     context: &ShardContext,
-    audiences: &Audiences,
+    fill: Fill,
     hash: u64,
     record: &CustomerState,
 ) -> Result<Fill, ReadError> {
-    let mut reading = Reading::for_audiences(context, audiences, record);
-    if !audiences.is_empty() && !audiences.is_current(&record.customer) {
-        reading.read_all(context, hash, record)?;
-    }
+    let mut reading = Reading::for_fill(context, fill, record);
+    reading.read_all(context, hash, record)?;
     Ok(reading.into_fill(context, record))
 }

@@ -98,9 +98,10 @@ impl<C: Collector> Reading<C> {
         hash: u64,
         record: &CustomerState,
     ) -> Result<(), ReadError> {
-        if !self.read_trace(context, record)? {
-            while self.take(page::read(context, hash, record, &self.request)?)? {}
+        if self.trace_only {
+            return self.read_trace(context, record).map(drop);
         }
+        while self.take(page::read(context, hash, record, &self.request)?)? {}
         Ok(())
     }
 

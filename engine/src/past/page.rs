@@ -2,6 +2,7 @@
 //!
 //! Every email that the customer was sent counts as an `email.sent` signal, even if nothing needed that signal at the time.
 
+use crate::convert::{Unreadable, need};
 use crate::limits::WHOLE_TRACE;
 use crate::messages::{Follower, SENT_SIGNAL, signal_about};
 use crate::shard::context::ShardContext;
@@ -13,7 +14,7 @@ use prost::Message;
 use sojourn_journey::audience::notice_of;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::notice::is_internal;
-use sojourn_proto::stored::{PastPage, PastRequest, PastSignal, cause::Cause};
+use sojourn_proto::stored::{DecisionId, PastPage, PastRequest, PastSignal, cause::Cause};
 
 /// A page ends with the log entry in which it reaches this size.
 const PAGE_BYTES: usize = 256 << 10;
@@ -134,21 +135,27 @@ fn from_history(
     let from = request.from.max(record.complete_from());
     // A message may have been created on an earlier page.
     let start = if follower.is_some() { 0 } else { from };
-    let mut outcome = Ok(());
     let skipped = if follower.is_some() { &[] } else { EFFECTS };
-    decisions(context, hash, record, start, skipped, |index, decision| {
+    decisions(context, hash, record, start, |index, encoded| {
         if index > previous && (bytes >= PAGE_BYTES || count >= PAGE_DECISIONS) {
             page.next = Some(index);
-            return false;
+            return Ok(false);
+        }
+        if index >= from {
+            (previous, count) = (index, count + 1);
+        }
+        if follower.is_none() && !may_add_to(&page, request, encoded)? {
+            return Ok(true);
+        }
+        let decision = Decision::decode(&wire::without(encoded, skipped))?;
+        if decision.workspace != record.workspace || decision.customer != record.customer.key {
+            return Ok(true);
         }
         let events = follower.as_mut().map(|follower| follower.add(&decision));
-        let Ok(events) = events.transpose().map_err(|error| outcome = Err(error)) else {
-            return false;
-        };
+        let events = events.transpose()?;
         if index < from {
-            return true;
+            return Ok(true);
         }
-        (previous, count) = (index, count + 1);
         let mut signal = match decision.cause {
             Cause::Signal(sent)
                 if !decision.traced && sent.r#type == sojourn_journey::broadcast::ENROLLED =>
@@ -193,20 +200,29 @@ fn from_history(
                 page.signals.push(past);
             }
         }
-        true
+        Ok(true)
     })?;
-    outcome?;
     Ok(page)
 }
 
-/// Visits a record's decisions with their log indexes, starting at `from`, until `visit` returns `false`. Blocks.
-pub(crate) fn decisions(
+/// Whether an encoded decision has a signal that is wanted, or is the earliest so far. Most have neither, and are not decoded.
+fn may_add_to(page: &PastPage, request: &PastRequest, decision: &[u8]) -> Result<bool, Unreadable> {
+    let occurred = wire::field(decision, 6)?.value.cast_signed();
+    let cause = wire::field(decision, 7)?.bytes;
+    let signal = wire::field(cause, 1)?.bytes;
+    let kind = wire::field(signal, 3)?.text()?;
+    let is_earliest = page.earliest.is_none_or(|earliest| occurred < earliest);
+    Ok(!signal.is_empty() && (is_earliest || wants_data(request, kind, occurred).is_some()))
+}
+
+/// Visits the encoded decisions of a record's hash with their log indexes, from `from` to the record's last one, until
+/// `visit` returns `false`. Blocks.
+fn decisions(
     context: &ShardContext,
     hash: u64,
     record: &CustomerState,
     from: u64,
-    skipped: &[u32],
-    mut visit: impl FnMut(u64, Decision) -> bool,
+    mut visit: impl FnMut(u64, &[u8]) -> Result<bool, ReadError>,
 ) -> Result<(), ReadError> {
     // Starting at 0 saves a backward seek.
     let from = if from > record.first_index { from } else { 0 };
@@ -214,10 +230,76 @@ pub(crate) fn decisions(
         if stored.index < record.first_index {
             return Ok(true);
         }
-        let decision = Decision::decode(&wire::without(&stored.bytes, skipped))?;
-        let is_last = Some(decision.id) == record.last;
-        let is_ours =
-            decision.workspace == record.workspace && decision.customer == record.customer.key;
-        Ok((!is_ours || visit(stored.index, decision)) && !is_last)
+        let id = DecisionId::decode(wire::field(&stored.bytes, 1)?.bytes);
+        let id = need(id.ok(), "the id of a decision")?;
+        let is_last = record.last.map(DecisionId::from) == Some(id);
+        Ok(visit(stored.index, &stored.bytes)? && !is_last)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sojourn_proto::{stored, v1};
+
+    fn decision(cause: Cause, occurred: i64) -> stored::Decision {
+        stored::Decision {
+            id: Some(DecisionId::default()),
+            workspace: "shop".to_owned(),
+            customer: Some(v1::Identifier::default()),
+            at: 100,
+            occurred,
+            cause: Some(stored::Cause { cause: Some(cause) }),
+            traced: true,
+            ..Default::default()
+        }
+    }
+
+    fn signal(kind: &str) -> Cause {
+        Cause::Signal(v1::Signal {
+            r#type: kind.to_owned(),
+            ..Default::default()
+        })
+    }
+
+    #[test]
+    fn only_wanted_and_earliest_signals_are_decoded() {
+        let mut request = PastRequest::default();
+        request.types.insert("order".to_owned(), 50);
+        for (cause, occurred, earliest, expected) in [
+            (signal("order"), 20, Some(10), true),
+            (signal("order"), 60, Some(10), true),
+            (signal("view"), 20, Some(10), false),
+            (signal("view"), -5, Some(10), true),
+            (signal("view"), 20, None, true),
+            (
+                Cause::Release(stored::ReleaseCause::default()),
+                5,
+                None,
+                false,
+            ),
+        ] {
+            let page = PastPage {
+                earliest,
+                ..Default::default()
+            };
+            let whole = decision(cause, occurred);
+            let found = may_add_to(&page, &request, &whole.encode_to_vec());
+            assert_eq!(found.unwrap(), expected, "{whole:?}");
+        }
+    }
+
+    #[test]
+    fn a_decision_without_its_effects_keeps_its_input() {
+        let input = decision(signal("order"), 20);
+        let whole = stored::Decision {
+            change: Some(Default::default()),
+            parts: vec![Default::default()],
+            returned: vec![1_u8].into(),
+            counted: Some(Default::default()),
+            ..input.clone()
+        };
+        let partial = wire::without(&whole.encode_to_vec(), EFFECTS);
+        assert_eq!(stored::Decision::decode(partial).unwrap(), input);
+    }
 }

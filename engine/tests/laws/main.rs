@@ -4,6 +4,7 @@
 
 mod broadcasts;
 mod engine;
+mod partial;
 mod past;
 mod script;
 mod simulator;

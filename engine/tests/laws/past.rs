@@ -45,7 +45,7 @@ fn journey(random: &mut Random, entry: &str, has_instances: bool) -> Step {
     Step::Publish("j", text)
 }
 
-fn definitions(random: &mut Random, entry: &str) -> Vec<Step> {
+pub fn definitions(random: &mut Random, entry: &str) -> Vec<Step> {
     let has_instances = random.one_in(3);
     let mut steps = vec![journey(random, entry, has_instances)];
     for (name, depth) in [("first", 0), ("second", 1), ("third", 2)] {
@@ -60,7 +60,7 @@ fn definitions(random: &mut Random, entry: &str) -> Vec<Step> {
 
 /// Signals of three customers, each with its own time. Some link two of them, and an attribute gets all of them recorded.
 /// Unless they are `punctual`, some are late or imported, and there are manual merges.
-fn events(random: &mut Random, punctual: bool) -> Vec<Step> {
+pub fn events(random: &mut Random, punctual: bool) -> Vec<Step> {
     let (mut steps, mut now) = (Vec::new(), script::start());
     for number in 0..8 + random.below(16) {
         now = now.plus(Span::from_seconds(
@@ -96,11 +96,11 @@ fn events(random: &mut Random, punctual: bool) -> Vec<Step> {
     steps
 }
 
-fn is_definition(step: &&Step) -> bool {
+pub fn is_definition(step: &&Step) -> bool {
     matches!(step, Step::Publish(..) | Step::SaveAudience(..))
 }
 
-fn perform(engine: &mut Engine, step: &Step) {
+pub fn perform(engine: &mut Engine, step: &Step) {
     let reply = engine.perform(step);
     let is_refused = matches!(step, Step::Send(_)) && !matches!(reply, Some(Reply::Receipt(_)));
     assert!(!is_refused, "{step} got {reply:?}");

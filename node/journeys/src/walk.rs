@@ -10,6 +10,7 @@ use sojourn_engine::shard::scan::{self, Detail};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::page_token::{self, Hex, PageToken as _};
 use std::ops::ControlFlow;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tonic::Status;
 
@@ -76,16 +77,22 @@ impl Walk {
         shard: &Shard,
         workspace: &str,
         detail: Detail,
-        mut visit: impl FnMut(u64, &CustomerState) -> Result<ControlFlow<()>, ReadError>,
+        mut visit: impl FnMut(u64, CustomerState) -> Result<ControlFlow<()>, ReadError>,
     ) -> Result<String, Status> {
         let mut is_full = false;
         for (number, found) in scan::buckets(shard, self.from..=u64::MAX, detail).enumerate() {
             let (hash, bucket) = found.map_err(|error| unreadable(&error))?;
-            let mut records = texts::of(&bucket, workspace).peekable();
-            if (is_full && records.peek().is_some()) || (number > 0 && self.is_late()) {
+            let has_customers = texts::of(&bucket, workspace).next().is_some();
+            if (is_full && has_customers) || (number > 0 && self.is_late()) {
                 return Ok(self.at(hash).token());
             }
-            for record in records {
+            if !has_customers {
+                continue;
+            }
+            let records = Arc::unwrap_or_clone(bucket).into_iter();
+            for record in
+                records.filter(|record| record.workspace == workspace && texts::is_customer(record))
+            {
                 is_full |= visit(hash, record)
                     .map_err(|error| unreadable(&error))?
                     .is_break();

@@ -1,6 +1,7 @@
 //! Reads a shard's customers in hash order, including evicted ones. It holds the shard's lock only to copy slots, and
 //! fetches evicted customers by range.
 
+use crate::convert::Unreadable;
 use crate::shard::customer::{Bucket, Slot, chain_of, unpack_without};
 use crate::shard::read::{self, ReadError, Replica};
 use bytes::Bytes;
@@ -15,15 +16,27 @@ const BATCH: usize = 256;
 pub enum Detail {
     /// Everything.
     Whole,
+    /// What audiences are computed from. Executions, recent messages and archived broadcasts may be missing.
+    Activity,
     /// Identifiers, attributes and links. Runs, executions, activity and memberships may be missing.
     Profile,
 }
 
 impl Detail {
+    /// Decodes this much of a packed bucket.
+    ///
+    /// # Errors
+    /// It is malformed.
+    pub fn unpack(self, packed: &[u8]) -> Result<Bucket, Unreadable> {
+        unpack_without(packed, self.skipped())
+    }
+
     /// The fields of `stored::CustomerState` that are not decoded.
     fn skipped(self) -> &'static [u32] {
         match self {
             Detail::Whole => &[],
+            // executions, sends and broadcasts
+            Detail::Activity => &[10, 41, 210],
             // runs, recent, executions, trace, audiences, activity, sends and broadcasts
             Detail::Profile => &[5, 8, 10, 15, 18, 40, 41, 210],
         }
@@ -62,7 +75,7 @@ pub fn buckets(
     batches.flat_map(move |batch| {
         let stored = prefetch(replica, batch.iter().map(|(hash, slot)| (*hash, slot)));
         batch.into_iter().map(move |(hash, slot)| {
-            let unpack = |packed: &[u8]| unpack_without(packed, detail.skipped()).map(Arc::new);
+            let unpack = |packed: &[u8]| detail.unpack(packed).map(Arc::new);
             let bucket = match slot {
                 Slot::Awake(bucket) => bucket,
                 Slot::Packed(packed) => unpack(&packed)?,

@@ -1,6 +1,6 @@
 //! Collects a customer's earlier signals for the measures that their record does not have yet.
 
-use super::{Audiences, Key, Measure, Tally, joined, left};
+use super::{Audience, Audiences, Key, Measure, Tally, joined, left};
 use crate::activity::{Collector, NO_DATA};
 use crate::customer::Customer;
 use crate::signal::Signal;
@@ -27,6 +27,22 @@ impl Audiences {
     /// Starts the fill for [`Audiences::catch_up`] with what the record itself remembers. Unless the record
     /// [is current](Audiences::is_current), the caller must then [add](Collector::add) the signals of all its records.
     pub fn fill(&self, customer: &Customer) -> Fill {
+        self.fill_where(customer, |_| true)
+    }
+
+    /// Like [`Audiences::fill`], but only for the verdict of one audience.
+    pub fn fill_for(&self, audience: &Audience, customer: &Customer) -> Fill {
+        let record = customer.audiences.record();
+        // These verdicts depend on the earliest signal that is read, for whichever measure.
+        if record.known_since.is_none() || !self.is_upgraded_at(record.position) {
+            return self.fill(customer);
+        }
+        self.fill_where(customer, |key| {
+            audience.measures().iter().any(|measure| measure.key == key)
+        })
+    }
+
+    fn fill_where(&self, customer: &Customer, is_wanted: impl Fn(u64) -> bool) -> Fill {
         if self.is_current(customer) {
             return Fill::default();
         }
@@ -52,7 +68,9 @@ impl Audiences {
             heard.flat_map(|saved| [joined(&saved.audience.name), left(&saved.audience.name)]);
         Fill {
             notices: notices.map(|kind| (kind, None)).collect(),
-            ..self.refill(customer, from.unwrap_or_default(), is_new)
+            ..self.refill(customer, from.unwrap_or_default(), |measure| {
+                is_wanted(measure.key) && is_new(measure)
+            })
         }
     }
 

@@ -109,7 +109,7 @@ fn of_shard(
     let (key, now) = (Key::of(&request.name), clock::wall());
     let (mut page, mut bytes) = (v1::ListAudienceMembersResponse::default(), 0);
     let token = walk.visit(shard, &request.workspace, Detail::Whole, |hash, record| {
-        let customer = current(shard, index, hash, record, now)?;
+        let customer = current(shard, index, hash, &record, now)?;
         let Some(membership) = customer.audiences.get(key).filter(|m| m.member) else {
             return Ok(ControlFlow::Continue(()));
         };

@@ -6,7 +6,7 @@ use super::{AudiencesService, index};
 use crate::executions::reading;
 use crate::limits;
 use crate::walk::{Walk, progress};
-use sojourn_engine::audience::{caught_up, fill};
+use sojourn_engine::audience::{caught_up, filled};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
@@ -152,18 +152,24 @@ impl Comparison {
             },
         );
         let reads_history = !self.audience.measures().is_empty();
-        let detail = match is_saved || reads_history {
-            true => Detail::Whole,
-            false => Detail::Profile,
+        let detail = match (is_saved, reads_history) {
+            (true, _) => Detail::Whole,
+            (false, true) => Detail::Activity,
+            (false, false) => Detail::Profile,
         };
         let token = walk.visit(shard, &self.workspace, detail, |hash, record| {
             let was_member = is_saved && {
-                let before = current(shard, &self.before, hash, record, now)?;
+                let before = current(shard, &self.before, hash, &record, now)?;
                 before.audiences.is_member(key, now)
             };
-            let mut customer = record.customer.clone();
-            if reads_history {
-                let fill = fill(&shard.context, &self.after, hash, record)?;
+            let fill = reads_history.then(|| {
+                let fill = self.after.fill_for(&self.audience, &record.customer);
+                filled(&shard.context, fill, hash, &record)
+            });
+            let member = was_member.then(|| record.clone());
+            // Unless the customer is shared, adding the tallies does not copy it.
+            let mut customer = record.customer;
+            if let Some(fill) = fill.transpose()? {
                 self.after
                     .take_fill(Arc::make_mut(&mut customer), fill, now);
             }
@@ -172,8 +178,8 @@ impl Comparison {
             page.customers += 1;
             page.members += u64::from(is_member);
             page.added += u64::from(is_member && !was_member);
-            if was_member && !is_member {
-                let customer = caught_up(&shard.context, &self.after, hash, record, now)?;
+            if !is_member && let Some(record) = member {
+                let customer = caught_up(&shard.context, &self.after, hash, &record, now)?;
                 let exits = record.executions.iter().filter_map(|e| {
                     departure.exit(view.version_of(&self.workspace, e)?, &customer, e, now)
                 });

@@ -143,7 +143,7 @@ fn scan(
         None => String::new(),
         Some(rest) if is_over => rest.token(),
         Some(rest) => rest.visit(shard, &search.workspace, Detail::Whole, |_, state| {
-            Ok(add(&mut page, state))
+            Ok(add(&mut page, &state))
         })?,
     };
     Ok(page)

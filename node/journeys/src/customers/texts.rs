@@ -193,7 +193,7 @@ pub(crate) fn of<'a>(
 }
 
 /// Whether a record has been neither merged into another nor erased.
-fn is_customer(state: &CustomerState) -> bool {
+pub(crate) fn is_customer(state: &CustomerState) -> bool {
     state.pointer().is_none() && !state.is_tombstone()
 }
 

@@ -1,0 +1,93 @@
+//! Laws about scans that decode only part of each record: they find what they would in the whole one.
+
+use crate::engine::Engine;
+use crate::past::{definitions, events, is_definition, perform};
+use crate::random::Random;
+use crate::script::{Step, WORKSPACE};
+use sojourn_engine::audience::{caught_up, filled};
+use sojourn_engine::shard::customer::{CustomerState, pack};
+use sojourn_engine::shard::scan::Detail;
+use sojourn_journey::audience::Audiences;
+use std::sync::Arc;
+
+fn generate(random: &mut Random) -> Vec<Step> {
+    [definitions(random, "app.login"), events(random, false)].concat()
+}
+
+fn after<'a>(steps: impl Iterator<Item = &'a Step>) -> Engine {
+    let mut engine = Engine::start();
+    steps.for_each(|step| perform(&mut engine, step));
+    engine
+}
+
+fn audiences(engine: &Engine) -> Arc<Audiences> {
+    let view = engine.shard.context.view();
+    view.workspace_or_empty(WORKSPACE).audiences.clone()
+}
+
+fn decoded(record: &CustomerState, detail: Detail) -> CustomerState {
+    let bucket = detail.unpack(&pack(&vec![record.clone()]));
+    bucket.expect("a readable record").remove(0)
+}
+
+#[test]
+fn a_partial_record_lacks_only_what_its_detail_leaves_out() {
+    crate::check(generate, |steps| {
+        for record in after(steps.iter()).records() {
+            let mut activity = decoded(&record, Detail::Whole);
+            activity.executions.clear();
+            activity.sends = None;
+            Arc::make_mut(&mut activity.customer).broadcasts = None;
+
+            let mut profile = activity.without_trace();
+            profile.recent.clear();
+            let customer = Arc::make_mut(&mut profile.customer);
+            customer.runs.clear();
+            customer.activity = Default::default();
+            customer.audiences = Default::default();
+
+            for (detail, expected) in [(Detail::Activity, activity), (Detail::Profile, profile)] {
+                let found = decoded(&record, detail);
+                if found != expected {
+                    return Err(format!("{found:#?}\ndiffers from\n{expected:#?}"));
+                }
+            }
+        }
+        Ok(())
+    });
+}
+
+#[test]
+fn a_preview_gives_the_verdict_of_a_whole_record_that_has_caught_up() {
+    let is_draft = |step: &Step| matches!(step, Step::SaveAudience("second" | "third", _));
+    crate::check(generate, |steps| {
+        let previewed = audiences(&after(steps.iter().filter(is_definition)));
+        let engine = after(steps.iter().filter(|step| !is_draft(step)));
+        let context = &engine.shard.context;
+        let mut records = engine.records();
+        // A simulation cannot block to read merged records.
+        records.retain(|r| r.pointer().is_none() && r.customer.links.linked.is_empty());
+        for record in &records {
+            let (hash, now) = (record.id().hash, record.changed_at());
+            for audience in previewed.all().iter().map(|saved| &saved.audience) {
+                let index = audiences(&engine).with(audience.clone(), now);
+                let whole = caught_up(context, &index, hash, record, now).expect("a history");
+                let partial = if audience.measures().is_empty() {
+                    decoded(record, Detail::Profile)
+                } else {
+                    let mut partial = decoded(record, Detail::Activity);
+                    let fill = index.fill_for(audience, &partial.customer);
+                    let fill = filled(context, fill, hash, &partial).expect("a history");
+                    index.take_fill(Arc::make_mut(&mut partial.customer), fill, now);
+                    partial
+                };
+                let found = audience.verdict(&partial.customer, now);
+                let expected = audience.verdict(&whole, now);
+                if found != expected {
+                    return Err(format!("{}: {found:?}, not {expected:?}", audience.name));
+                }
+            }
+        }
+        Ok(())
+    });
+}
