@@ -195,7 +195,10 @@ impl Audiences {
             if let Some(entry) = entry
                 && let Some(due) = entry.next.filter(|due| *due <= at)
             {
-                let cause = cause_of_due(saved, &customer.audiences, due, drops_gap);
+                // If this revision has the same join due, it does not depend on a measure that is gone.
+                let may_close_gap = drops_gap
+                    && saved.audience.assess(customer, due.plus(Span(-1))) != (false, Some(due));
+                let cause = cause_of_due(saved, &customer.audiences, due, may_close_gap);
                 set(saved, customer, (!entry.member, None), cause, due);
             }
             evaluate(saved, customer, Cause::Definition, at);

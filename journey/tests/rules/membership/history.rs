@@ -88,3 +88,35 @@ fn a_join_is_quiet_if_it_only_closes_a_gap_in_the_history() {
         assert_eq!(entry.is_pending(), is_announced, "{when}");
     }
 }
+
+#[test]
+fn a_gap_in_a_deleted_audience_does_not_silence_a_join_of_another() {
+    let save = |audience: Arc<Audience>, revision: u64, at: Time| Saved {
+        audience,
+        revision,
+        at,
+        is_heard: true,
+    };
+    let lapsed = audience("!happened(shop.order, 200d)");
+    let few = Audience::parse("audience: few\nwhen: count(shop.order, 300d) < 2").expect("valid");
+    let mut world = world(IS_PRO);
+    world.step("0s", FREE);
+    let (mut customer, now) = (customer(&world).clone(), at("100d"));
+    let both = vec![
+        save(lapsed.clone(), 1_000, now),
+        save(Arc::new(few), 1_001, now),
+    ];
+    let audiences = Audiences::new(both, DateEntries::default(), None);
+    let mut fill = audiences.fill(&customer);
+    fill.add_expired("shop.order", at("5d"));
+    audiences.catch_up(&mut customer, fill, now);
+
+    // The customer lapses on day 205. Before their record catches up, one audience is deleted and the other is saved again.
+    let now = at("206d");
+    let audiences = Audiences::new(vec![save(lapsed, 1_003, now)], DateEntries::default(), None);
+    let mut fill = audiences.fill(&customer);
+    fill.add_expired("shop.order", at("5d"));
+    audiences.catch_up(&mut customer, fill, now);
+    let entry = customer.audiences.get(Key::of("a")).expect("an entry");
+    assert!(entry.member && entry.is_pending(), "{entry:?}");
+}
