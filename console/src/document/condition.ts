@@ -129,7 +129,7 @@ function split(source: string, outline: string, separator: string): string[] {
 
 /** Only the exact expression that a row would write is read as one. */
 function parseDateRow(source: string): Row | undefined {
-  const start = new RegExp(String.raw`^\(?timestamp\((${FIELD})?\)(?:[^"]*"([\w-]+)")?`);
+  const start = new RegExp(String.raw`^\(?timestamp\((${FIELD})?\)(?:[^"&]*"([\w-]+)")?`);
   const [, field = "", value = ""] = start.exec(source) ?? [];
   const operator = dateOperators.find((one) => printDateTest(one, field, value) === source);
   if (!operator) return undefined;

@@ -9,10 +9,14 @@ export const isDay = (text: string) => /^[12]\d{3}-/.test(text) && new Date(text
 const dayAfter = (value: string) =>
   isDay(value) ? new Date(Date.parse(value) + 86_400_000).toJSON().slice(0, 10) : "";
 
+/** A date without a time is read as midnight, but lasts all day. */
+const isToday = (time: string) =>
+  `${time}.getHours() + ${time}.getMinutes() + ${time}.getSeconds() == 0 && ${time} + ${span("1d")} > now`;
+
 export const dateTests = {
   in_last: ["duration", (time, value) => `(${time} + ${span(value)} > now && ${time} <= now)`],
   older: ["duration", (time, value) => `${time} + ${span(value)} <= now`],
-  in_next: ["duration", (time, value) => `(${time} - ${span(value)} <= now && ${time} > now)`],
+  in_next: ["duration", (time, value) => `(${time} - ${span(value)} <= now && (${time} > now || ${isToday(time)}))`],
   later: ["duration", (time, value) => `${time} - ${span(value)} > now`],
   on: ["day", (time, value) => `(${time} >= ${day(value)} && ${time} < ${day(dayAfter(value))})`],
   before: ["day", (time, value) => `${time} < ${day(value)}`],

@@ -37,6 +37,27 @@ fn verdict(keys: &str, when: &str, signals: &[String], later: &str) -> &'static 
     }
 }
 
+/// The console writes this for *is in the next*.
+#[test]
+fn the_coming_days_include_today_but_not_a_time_that_has_passed() {
+    let when = "T - duration('7d') <= now && (T > now || T.getHours() + T.getMinutes() + T.getSeconds() == 0 && T + duration('1d') > now)";
+    let when = when.replace('T', "timestamp(customer.x)");
+    let moment = at("2d").to_string();
+    for (value, later, expected) in [
+        (&moment[..10], "1d", "yes"),
+        (&moment[..10], "2d1m", "yes"),
+        (&moment[..10], "3d", "no"),
+        (at("2d1m").to_string().as_str(), "2d2m", "no"),
+    ] {
+        let signals = [format!(r#"crm.set attributes={{"x":"{value}"}}"#)];
+        assert_eq!(
+            verdict("", &when, &signals, later),
+            expected,
+            "{value} after {later}"
+        );
+    }
+}
+
 #[test]
 fn attributes_are_read_by_their_meaning() {
     for (when, value, expected) in [
