@@ -4,8 +4,11 @@
 use super::mark::Subject;
 use crate::actions::gate::email_address;
 use crate::catalog::WorkspaceView;
+use crate::catalog::address::normalize;
 use sojourn_journey::broadcast::{CHANGED_RECIPIENT, SHARED_ADDRESS, journey_name, of_journey};
+use sojourn_journey::contact::reader::bare;
 use sojourn_journey::customer::Customer;
+use sojourn_journey::execution::Execution;
 use sojourn_proto::stored::{BatchAnswer, CatalogBroadcast};
 use sojourn_proto::v1::BatchOutcome;
 use std::collections::BTreeSet;
@@ -33,19 +36,32 @@ pub(crate) fn subject(broadcast: &CatalogBroadcast, customer: &Customer) -> Opti
 }
 
 /// Whether a recipient now has an address that none of their records was assigned.
-pub(crate) fn has_moved(broadcast: &CatalogBroadcast, customer: &Customer) -> bool {
-    subject(broadcast, customer)
-        .is_some_and(|address| address.outcome(customer) != Some(BatchOutcome::Done))
+///
+/// Later batches can displace a broadcast's marks, starting with the customer's own. The pending email then shows the address.
+pub(crate) fn has_moved(
+    broadcast: &CatalogBroadcast,
+    customer: &Customer,
+    execution: &Execution,
+) -> bool {
+    let is_marked = |subject: Subject| subject.outcome(customer) == Some(BatchOutcome::Done);
+    if subject(broadcast, customer).is_none_or(is_marked) {
+        return false;
+    }
+    let current = email_address(customer);
+    let mut pending = execution.owed.iter();
+    is_marked(Subject::customer(broadcast.batch))
+        || !pending.any(|owed| normalize(bare(&owed.action.to)).ok() == current)
+}
+
+pub(super) fn has_entered(broadcast: &CatalogBroadcast, customer: &Customer) -> bool {
+    let journey = journey_name(&broadcast.name);
+    customer.runs.iter().any(|run| run.journey == journey)
+        || customer.archived(broadcast.batch, &journey).is_some()
 }
 
 /// Whether an audience looks for those who missed a broadcast, or did not react to it, and this customer entered that
 /// broadcast. Only their record then shows what their address received.
 pub(super) fn follows_up(space: &WorkspaceView, audience: &str, customer: &Customer) -> bool {
-    let has_entered = |broadcast: &CatalogBroadcast| {
-        let journey = journey_name(&broadcast.name);
-        customer.runs.iter().any(|run| run.journey == journey)
-            || customer.archived(broadcast.batch, &journey).is_some()
-    };
     let source = space
         .audiences
         .get(audience)
@@ -61,9 +77,9 @@ pub(super) fn follows_up(space: &WorkspaceView, audience: &str, customer: &Custo
         Some(name) => space
             .broadcasts
             .get(name)
-            .is_some_and(|one| has_entered(one)),
+            .is_some_and(|one| has_entered(one, customer)),
         None => space.broadcasts.values().any(|one| {
-            one.content.iter().any(|content| content.template == name) && has_entered(one)
+            one.content.iter().any(|content| content.template == name) && has_entered(one, customer)
         }),
     })
 }

@@ -124,17 +124,19 @@ impl<'a> Recipients<'a> {
             is_listed: self.is_member(&record.customer, now),
             bars_address: false,
         };
-        if choice.is_listed && self.is_resend() {
-            let events = stored_events(shard, hash, record)?;
-            choice = self.by_messages(shard.view().workspace_or_empty(&record.workspace), events);
+        let view = shard.view();
+        let space = view.workspace_or_empty(&record.workspace);
+        // A reader who has left the audience still bars their address.
+        let original = space.broadcasts.get(self.resend_of);
+        let has_entered = original.is_some_and(|one| once::has_entered(one, &record.customer));
+        if self.is_resend() && (choice.is_listed || has_entered) {
+            let found = self.by_messages(space, stored_events(shard, hash, record)?);
+            choice.is_listed &= found.is_listed;
+            choice.bars_address = found.bars_address;
         }
         choice.bars_address |= self.excludes(&record.customer, now);
-        choice.bars_address |= !choice.is_listed
-            && once::follows_up(
-                shard.view().workspace_or_empty(&record.workspace),
-                self.audience,
-                &record.customer,
-            );
+        choice.bars_address |=
+            !choice.is_listed && once::follows_up(space, self.audience, &record.customer);
         Ok(choice)
     }
 

@@ -180,7 +180,7 @@ pub(crate) fn withdrawal(
         _ if archived.is_some() || latest.is_some_and(|latest| latest != execution.run) => {
             Some("withdrawn: the customer was merged with another recipient")
         }
-        _ if once::has_moved(broadcast, customer) => {
+        _ if once::has_moved(broadcast, customer, execution) => {
             Some("withdrawn: the address changed after the recipients were selected")
         }
         BroadcastState::Paused => None,

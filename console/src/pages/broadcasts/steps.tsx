@@ -26,9 +26,17 @@ interface StepProps {
 /** No audience can have this name. */
 const EVERYONE = "*";
 
+/** The broadcast that is being resent, if any. */
+const useOriginal = (workspace: string, name: string) =>
+  useRead(Audiences.method.getBroadcast, { workspace, name }, { every: false, when: name !== "" });
+
 export function AudienceStep({ workspace, content, choose }: StepProps) {
   const read = useAudiences(workspace, 5_000);
-  const { everyone, exclude, resendOf } = content;
+  const { everyone, resendOf } = content;
+  const inherited = (useOriginal(workspace, resendOf).data?.content?.exclude ?? []).filter(
+    (name) => name !== content.audience && read.data?.audiences.some((one) => one.name === name),
+  );
+  const exclude = [...new Set([...inherited, ...content.exclude])];
   const titleFor = useAudienceTitles(workspace);
   const signals = useSignalTitles(workspace);
   const without = (name: string) => exclude.filter((other) => other !== name);
@@ -88,6 +96,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
                   <Button
                     key={name}
                     small
+                    disabled={inherited.includes(name)}
                     aria-label={`Stop excluding ${titleFor(name)}`}
                     onClick={() => choose({ exclude: without(name) })}
                   >
@@ -98,6 +107,7 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
             )}
             <p>
               {resendOf !== "" && "Only those who were sent the original and have not opened it get this email. "}
+              {inherited.length > 0 && "The original’s exclusions still apply. "}
               Recipients are selected when sending starts, and anyone who has unsubscribed is skipped.{" "}
               <Link to={{ page: "audience-editor" }}>Create an audience</Link>
             </p>
@@ -144,11 +154,7 @@ export function MessageStep({ workspace, content, choose }: StepProps) {
   const templates = read.data?.templates.filter(({ isLayout, language }) => !isLayout && !language) ?? [];
   const topics = useTopics(workspace);
   const { template, topic, resendOf } = content;
-  const original = useRead(
-    Audiences.method.getBroadcast,
-    { workspace, name: resendOf },
-    { every: false, when: resendOf !== "" },
-  );
+  const original = useOriginal(workspace, resendOf);
   return (
     <Panel title="What do they get?">
       <Shown read={read} lines={2}>

@@ -16,14 +16,19 @@ pub(super) fn complete(
 ) -> Result<BroadcastContent, Status> {
     let mut content = given.cloned().unwrap_or_default();
     if !content.resend_of.is_empty() {
-        let original = find(state, space, &content.resend_of)?
+        let mut original = find(state, space, &content.resend_of)?
             .content
             .clone()
             .unwrap_or_default();
         if content.audience.is_empty() && !content.everyone {
             (content.audience, content.everyone) = (original.audience, original.everyone);
-            content.exclude.extend(original.exclude);
+        } else {
+            // Choosing an audience is the only way to resend after one of the original's has been deleted.
+            original.exclude.retain(|name| {
+                *name != content.audience && state.audiences.get(space, name).is_some()
+            });
         }
+        content.exclude.extend(original.exclude);
         content.once_per_address |= original.once_per_address;
         if content.template.is_empty() {
             content.template = original.template;

@@ -8,7 +8,7 @@ use super::{
 use crate::customers::merges::link_identifiers;
 use crate::journeys::batches::words;
 use crate::support::mailing::Shop;
-use crate::support::says;
+use crate::support::{publish, says};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::http;
@@ -210,6 +210,122 @@ async fn a_broadcast_can_be_rescheduled_until_it_starts() -> Result<()> {
     )?;
     shop.server.faults()?.skip(Duration::from_secs(3_600))?;
     until_news(client, "one is sent", |_, counts| counts.sent > 0).await?;
+    ensure!(recipients(&shop.relay) == addresses([0]));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_resend_respects_exclusions_erasure_and_imported_history() -> Result<()> {
+    let tracked = setup()
+        .env("SOJOURN_EMAIL__TRACKING", "true")
+        .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
+    let (shop, cli) = shop(tracked, 4).await?;
+    let client = &shop.client;
+    client
+        .put_audience("audience: staff\nwhen: has(customer.desk)", None, "ann")
+        .await?;
+    run(
+        &cli,
+        0,
+        &format!("{SEND} --exclude staff --at-most 4 --wait"),
+    )
+    .await?;
+
+    // 0 joins the staff, and 1 is erased and returns. Another system's emails to 2 and 4 are imported.
+    set(client, "email=c0@example.org", json!({ "desk": 1 })).await?;
+    run(
+        &cli,
+        0,
+        "customer erase email=c1@example.org --reason asked --yes",
+    )
+    .await?;
+    set(
+        client,
+        "email=c1@example.org",
+        json!({ "plan": "pro", "back": true }),
+    )
+    .await?;
+    let folder = tempfile::tempdir()?;
+    let file = folder.path().join("emails.csv");
+    let rows = "email,type,time,journey\n\
+                c2@example.org,email.opened,2024-05-01T10:00:00Z,broadcast.news\n\
+                c4@example.org,email.sent,2024-05-01T10:00:00Z,broadcast.news\n";
+    std::fs::write(&file, rows)?;
+    let flags = "--history --no-resume --yes --customer email=email --type type --time time";
+    run(
+        &cli,
+        0,
+        &format!("signal import {} {flags}", file.display()),
+    )
+    .await?;
+    add_members(client, 4..5).await?;
+
+    let resend = "broadcast send again --resend-of news";
+    for (choice, reached) in [("--everyone", 2), ("--audience staff", 1)] {
+        let review = cli.json(&words(&format!("{resend} {choice}"))).await?;
+        ensure!(review["reached"] == reached, "{choice}: {review}");
+    }
+    run(
+        &cli,
+        0,
+        &format!("{resend} --audience pro --at-most 3 --wait"),
+    )
+    .await?;
+    ensure!(recipients(&shop.relay) == addresses((0..4).chain([2, 3])));
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_resend_avoids_an_address_whose_reader_has_left_the_audience() -> Result<()> {
+    let tracked = setup()
+        .env("SOJOURN_EMAIL__TRACKING", "true")
+        .env("SOJOURN_LISTEN__PUBLIC_URL", "http://localhost");
+    let (shop, cli) = shop(tracked, 0).await?;
+    let client = &shop.client;
+    for twin in ["crm=1", "crm=2"] {
+        set(client, twin, json!({ "plan": "pro", "email": address(0) })).await?;
+    }
+    run(&cli, 0, &format!("{SEND} --at-most 2 --wait")).await?;
+    read(&shop, "news", 0, "/mail/o/").await?;
+    // Either of them may be the reader.
+    for twin in ["crm=1", "crm=2"] {
+        set(client, twin, json!({ "plan": "free" })).await?;
+        let resend = "broadcast send again --resend-of news --once-per-address";
+        let review = cli.json(&words(resend)).await?;
+        ensure!(review["reached"] == 0, "{twin}: {review}");
+        set(client, twin, json!({ "plan": "pro" })).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow"]
+async fn a_waiting_email_keeps_its_address_through_many_later_batches() -> Result<()> {
+    const BRIEF: &str = "journey: brief\nreentry: { mode: after_exit }\nentry: [{ joins: pro, per_day: 99 }]\n\
+                         stages: [{ stage: done, end: done }]";
+    let (shop, cli) = shop(setup(), 1).await?;
+    let client = &shop.client;
+    set(
+        client,
+        "crm=1",
+        json!({ "plan": "pro", "email": address(1) }),
+    )
+    .await?;
+    publish(client, BRIEF).await?;
+    run(&cli, 0, "sending pause --reason test").await?;
+    run(&cli, 0, &format!("{SEND} --once-per-address --at-most 2")).await?;
+    until_news(client, "they have entered", |_, counts| counts.entered == 2).await?;
+    for _ in 0..12 {
+        run(
+            &cli,
+            0,
+            "audience enrol pro brief --again --at-most 2 --wait",
+        )
+        .await?;
+    }
+    set(client, "crm=1", json!({ "email": address(0) })).await?;
+    run(&cli, 0, "sending resume").await?;
+    sent(client).await?;
     ensure!(recipients(&shop.relay) == addresses([0]));
     Ok(())
 }
