@@ -2,6 +2,7 @@
 
 use super::evaluate::{into_list, parse};
 use super::{Event, Items, Request, Unreadable};
+use sojourn_journey::contact::unconfirmed::UNVERIFIED;
 use sojourn_journey::signal::Identifier;
 use sojourn_journey::value::Value;
 use sojourn_proto::v1;
@@ -65,6 +66,7 @@ pub fn items(hook: &v1::Hook, request: &Request, id: &str) -> Result<Items, Unre
         r#type: hook.r#type.clone(),
         identifiers: vec![v1::Identifier { name, value }],
         data: json.clone().into(),
+        address_time: Some(UNVERIFIED.0),
         ..v1::Signal::default()
     };
     let mut items = Items::new(false);

@@ -4,6 +4,7 @@ mod archive;
 
 pub use archive::{Archive, ArchivedRun};
 
+use crate::contact::unconfirmed::is_unconfirmed;
 use crate::contact::{EMAIL, consent};
 use crate::customer::Customer;
 use crate::reading;
@@ -101,6 +102,8 @@ pub enum Exclusion {
     NoAddress,
     /// They have opted out of all messages.
     Unsubscribed,
+    /// Their address came from a public form, and they have not confirmed it.
+    Unconfirmed,
     /// Their local time has passed.
     TimePassed,
 }
@@ -112,6 +115,7 @@ impl Exclusion {
             Exclusion::Excluded => "excluded",
             Exclusion::NoAddress => "no_address",
             Exclusion::Unsubscribed => "unsubscribed",
+            Exclusion::Unconfirmed => "unconfirmed",
             Exclusion::TimePassed => "time_passed",
         }
     }
@@ -122,6 +126,7 @@ impl Exclusion {
             Exclusion::Excluded => "in an excluded audience",
             Exclusion::NoAddress => "no email address",
             Exclusion::Unsubscribed => "unsubscribed",
+            Exclusion::Unconfirmed => "sign-up not confirmed",
             Exclusion::TimePassed => crate::reason::TIME_PASSED,
         }
     }
@@ -207,6 +212,8 @@ impl Schedule {
             Some(Exclusion::NoAddress)
         } else if consent::unsubscribed_at(customer).is_some() {
             Some(Exclusion::Unsubscribed)
+        } else if is_unconfirmed(customer) {
+            Some(Exclusion::Unconfirmed)
         } else if self.local.is_some() && has_passed(self.due(customer)) {
             Some(Exclusion::TimePassed)
         } else {

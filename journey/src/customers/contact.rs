@@ -9,6 +9,7 @@ pub mod queue;
 pub mod reader;
 pub mod screen;
 pub mod topic;
+pub mod unconfirmed;
 
 use crate::customer::{Customer, CustomerChange};
 use crate::limits;

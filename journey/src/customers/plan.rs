@@ -3,6 +3,7 @@
 
 use crate::activity::Occurrences;
 use crate::compiled::{Compiled, CompiledEntry, EntryCap, Reentry};
+use crate::contact::unconfirmed;
 use crate::customer::{Customer, CustomerChange, Run};
 use crate::decide::Moment;
 use crate::execution::Status;
@@ -140,6 +141,10 @@ pub fn plan_capped(
     if signal.kind == IMPORTED && customer.attributes.is_empty() && customer.runs.is_empty() {
         // Later imports renew the attributes' times, so nothing else would show since when the customer has been known.
         change.activity.record(IMPORTED, Occurrences::at(time));
+    }
+    if Feature::SignUps.is_available_at(level) {
+        let mark = unconfirmed::mark(&customer, is_new, signal, time);
+        change.attributes.extend(mark);
     }
     change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);
     let changes = change.is_felt(&customer);

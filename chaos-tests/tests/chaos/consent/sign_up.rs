@@ -1,8 +1,9 @@
 //! Public forms and double opt-in, with the files in examples/signup.
 
+use super::restores::{backup, restore};
 use crate::support::mailing::{Shop, eventually};
 use crate::support::senders::{FORM, Response, described, put_hook, received, request};
-use crate::support::{says, until_execution};
+use crate::support::{says, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::binary::workspace;
 use sojourn_chaos_tests::process::Setup;
@@ -176,4 +177,66 @@ async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
         &run(shop, 1, &format!("hook put {form} --type email.subscribed")).await?,
         "not allowed",
     )
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_broadcast_skips_unconfirmed_addresses_also_after_an_erasure_and_a_restore() -> Result<()>
+{
+    let (shop, url) = &open().await?;
+    let addresses = ["confirmed", "earlier", "later", "stranger", "erased"]
+        .map(|name| format!("{name}@example.org"));
+    let [confirmed, earlier, later, stranger, erased] = &addresses;
+    let event =
+        |kind: &str, address: &str| signal(kind, &Identifier::new("email", address), address);
+    let profile = serde_json::json!({ "plan": "pro" });
+    for address in [earlier, erased] {
+        send(
+            &shop.client,
+            event("crm.synced", address).attributes(&profile)?,
+        )
+        .await?;
+    }
+    run(
+        shop,
+        0,
+        &format!("customer erase email={erased} --reason asked --yes"),
+    )
+    .await?;
+    let link = sign_up(shop, url, confirmed).await?;
+    browse(shop, "POST", &link, CONFIRM)
+        .await?
+        .with_status(200)?;
+    eventually("the welcome", || shop.subjects(confirmed).len() == 2).await?;
+    for address in [earlier, later, stranger, erased] {
+        sign_up(shop, url, address).await?;
+    }
+    send(
+        &shop.client,
+        event("crm.synced", later).attributes(&profile)?,
+    )
+    .await?;
+    send(&shop.client, event("sendgrid.delivered", stranger)).await?;
+
+    let place = shop.server.scratch().join("backups").display().to_string();
+    let id = backup(&shop.server, &place).await?;
+    let setup = Setup::default().env("SOJOURN_LISTEN__PUBLIC_URL", PUBLIC_URL);
+    let (restored, _) = restore(&place, &id, setup).await?;
+    let line = "broadcast send news --everyone --template signup_welcome";
+    for shop in [shop, &restored] {
+        let review = shop
+            .server
+            .commands()
+            .json(&Vec::from_iter(line.split(' ')))
+            .await?;
+        ensure!(review["members"] == 5 && review["reached"] == 3, "{review}");
+        ensure!(review["excluded"][0]["code"] == "unconfirmed", "{review}");
+    }
+    run(shop, 0, &format!("{line} --at-most 5 --wait")).await?;
+    let counts = || {
+        addresses
+            .each_ref()
+            .map(|address| shop.subjects(address).len())
+    };
+    eventually("the broadcast", || counts() == [3, 2, 2, 1, 1]).await?;
+    sign_up(&restored, url, "new@example.org").await.map(drop)
 }

@@ -1,0 +1,53 @@
+//! Marks customers who exist only because someone typed their address into a public form.
+
+use super::consent::{CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
+use crate::customer::{Attribute, Customer};
+use crate::signal::{IMPORTED, Signal};
+use crate::time::Time;
+use crate::value::Value;
+
+/// The attribute that is true from the submission that creates a customer until something vouches for them.
+const ATTRIBUTE: &str = "only_from_form";
+
+/// The `address_time` of a form's signal: the address may never have been the sender's.
+pub const UNVERIFIED: Time = Time(-1);
+
+fn is_marked(customer: &Customer) -> bool {
+    let mark = customer.attributes.get(ATTRIBUTE);
+    mark.is_some_and(|mark| mark.value == Value::Bool(true))
+}
+
+/// Whether nothing but a form knows the customer. A second identifier, as after a merge, shows that an application does.
+pub(crate) fn is_unconfirmed(customer: &Customer) -> bool {
+    is_marked(customer) && customer.identifiers.len() == 1
+}
+
+/// Whether a signal gives consent or comes with a profile. A bare event may only report on the confirmation email.
+fn vouches(signal: &Signal) -> bool {
+    match signal.kind.as_str() {
+        SUBSCRIBED_SIGNAL | IMPORTED => true,
+        CHANGED_SIGNAL => {
+            matches!(signal.data.get("subscribed"), Some(Value::List(topics)) if !topics.is_empty())
+        }
+        _ => {
+            signal.source != "sojourn"
+                && (!signal.attributes.is_empty() || signal.identifiers.len() > 1)
+        }
+    }
+}
+
+/// The new value of the mark, if a signal changes it.
+pub(crate) fn mark(
+    customer: &Customer,
+    is_new: bool,
+    signal: &Signal,
+    occurred: Time,
+) -> Option<(String, Attribute)> {
+    let changes = if is_new {
+        signal.address_time == Some(UNVERIFIED) && !vouches(signal)
+    } else {
+        is_marked(customer) && vouches(signal)
+    };
+    let value = Value::Bool(is_new);
+    changes.then(|| (ATTRIBUTE.to_owned(), Attribute { value, occurred }))
+}
