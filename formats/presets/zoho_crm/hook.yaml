@@ -66,4 +66,4 @@ person:
     - 'body.affected_values == null ? null : body.affected_values.filter(v, v.record_id == item.id)[0].values.Converted_Contact.id'
   email: 'item.module in ["Contacts", "Leads"] && body.affected_values != null ? body.affected_values.filter(v, v.record_id == item.id)[0].values.Email : null'
   copied: item.event.startsWith("deal.")
-  as_of: [item.modified_time, item.Modified_Time]
+  as_of: ['item.event.startsWith("deal.") ? 0 : null', item.modified_time, item.Modified_Time]

@@ -1,5 +1,6 @@
 //! Presets follow people through merges, lead conversions and changes of address, whatever the order of events.
 
+use crate::consent::restores::{backup, restore};
 use crate::support::mailing::{OFFER, Shop, eventually};
 use crate::support::senders::{FORM, post, put_hook, received, request, use_types};
 use crate::support::{publish, says, send, signal};
@@ -245,4 +246,45 @@ async fn a_dry_run_shows_the_age_of_events_and_the_journeys_that_they_would_star
     let forecast = cli.json(&["hook", "replay", "carts", "--dry-run"]).await?;
     says(&forecast["oldest_at"].to_string(), "2025-03-01T10")?;
     says(&forecast["newest_at"].to_string(), "2025-03-04T10")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn zoho_keeps_a_later_lead_apart_and_follows_an_address_through_deals_alone() -> Result<()> {
+    let shop = &Shop::open(Setup::default()).await?;
+    run(shop, "identity put zoho_crm_id email").await?;
+    publish(&shop.client, OFFER).await?;
+    let url = &install(shop, "zoho_crm").await?;
+    let story = json!({ "one": ["zoho_crm_id=1"], "apart": ["zoho_crm_id=2"], "events": [
+        { "event": "deal.won", "id": 8, "contact_id": 1, "email": "old%@example.org", "modified_time": "2026-03-01T10:00:00Z" },
+        { "event": "deal.won", "id": 9, "contact_id": 1, "email": "new%@example.org", "modified_time": "2026-03-02T10:00:00Z" },
+        { "event": "lead.created", "module": "Leads", "id": 2, "email": "new%@example.org", "modified_time": "2026-03-03T10:00:00Z" },
+    ] });
+    tell(shop, url, &story, ORDERS[0], 1).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restore_keeps_merges_and_a_late_merge_still_respects_an_erasure() -> Result<()> {
+    let shop = &Shop::open(Setup::default()).await?;
+    run(shop, "identity put hubspot_id email").await?;
+    publish(&shop.client, OFFER).await?;
+    let url = install(shop, "hubspot").await?;
+    // The contact's address, a duplicate's address, and their merge.
+    let mut story = yaml(include_str!("preset_people.yaml"))?[0].take();
+    let event = |number: &str, step: usize| {
+        serde_json::from_str::<Value>(&story["events"][step].to_string().replace('%', number))
+    };
+    for (number, step) in [("1", 0), ("1", 2), ("2", 0), ("2", 2)] {
+        deliver(&url, &event(number, step)?).await?;
+    }
+    run(shop, "customer erase hubspot_id=21 --reason asked --yes").await?;
+    let place = shop.server.scratch().join("backups").display().to_string();
+    let id = backup(&shop.server, &place).await?;
+    let (shop, _) = &restore(&place, &id, Setup::default()).await?;
+
+    let url = shop.client.hook("hubspot").await?.address;
+    post(&url, &[], &event("2", 2)?).await?.with_status(200)?;
+    let [old, new] = [json!("hubspot_id=21"), json!("hubspot_id=23")];
+    ensure!(reach(shop, "test.probe", &old).await? != reach(shop, "test.probe", &new).await?);
+    story["events"] = json!([story["events"][1]]);
+    tell(shop, &url, &story, ORDERS[0], 1).await
 }

@@ -68,3 +68,16 @@
   events:
     - { eventType: Ticket_Add, eventTime: "1772445601000", payload: { id: "%9", contactId: "%", contact: { email: old%@example.org } } }
     - { eventType: Contact_Update, eventTime: "1772445602000", payload: { id: "%", email: new%@example.org } }
+# A return to an earlier address, seen only in invoices.
+- preset: stripe
+  one: [stripe_id=cus_%, email=old%@example.org]
+  events:
+    - { id: a%, type: invoice.paid, created: 1772445609, data: { object: { object: invoice, customer: cus_%, customer_email: new%@example.org, created: 1772445601 } } }
+    - { id: b%, type: invoice.paid, created: 1772445609, data: { object: { object: invoice, customer: cus_%, customer_email: old%@example.org, created: 1772445602 } } }
+    - { id: c%, type: invoice.paid, created: 1772445609, data: { object: { object: invoice, customer: cus_%, customer_email: new%@example.org, created: 1772445603 } } }
+# A deal changes after its contact, but still has the old address.
+- preset: zoho_crm
+  one: [zoho_crm_id=%1]
+  events:
+    - { event: contact.updated, id: "%1", contact_id: "%1", email: new%@example.org, modified_time: "2026-03-02T10:00:01Z" }
+    - { event: deal.won, id: "%9", contact_id: "%1", email: old%@example.org, modified_time: "2026-03-02T10:00:02Z" }

@@ -25,6 +25,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Events whose customers are read at the same time.
 const LOOKUPS: usize = 32;
+/// How far apart the events of one lead's conversion can be, in microseconds.
+const CONVERSION_TIME: i64 = 60_000_000;
 
 /// The unlinked identifier that marks an ID as a lead's.
 fn lead_mark(id: &Identifier) -> Option<Identifier> {
@@ -64,6 +66,21 @@ fn duplicate_cause(id: &Identifier) -> String {
 fn has_link_from(customer: &Customer, cause: &str) -> bool {
     let mut links = customer.links.linked.iter();
     links.any(|link| matches!(&link.cause, LinkCause::Signal { id, .. } if id == cause))
+}
+
+/// Whether a contact already had their address well before a lead's event. A converted lead cannot change, so that lead is
+/// someone else.
+fn predates_lead(contact: &Customer, address: &Identifier, lead_at: i64) -> bool {
+    let links = &contact.links;
+    let link = links.linked.iter().find(|link| link.identifier == *address);
+    let seen = links.latest.get(EMAIL).map(|latest| latest.occurred);
+    seen.or(link.map(|link| link.at))
+        .is_some_and(|at| at.0.saturating_add(CONVERSION_TIME) < lead_at)
+}
+
+/// A signal type without its last word, such as `zoho_crm.deal`.
+fn record_type(kind: &str) -> &str {
+    kind.rsplit_once('.').map_or(kind, |(record, _)| record)
 }
 
 fn address_of(signal: &v1::Signal) -> Option<Identifier> {
@@ -304,10 +321,15 @@ impl<'a> Follower<'a> {
             let theirs = self.customer(&address).await?;
             let has_moved = is_weaker && ours.owned().any(|one| one.name == EMAIL);
             let roles = (our_role, role(&theirs, &self.person));
-            let is_conversion = matches!(
-                roles,
-                (Some(Role::Lead), Some(Role::Contact)) | (Some(Role::Contact), Some(Role::Lead))
-            ) && !settings.shared.contains(EMAIL);
+            let is_new_lead =
+                self.person.is_lead && !is_weaker && predates_lead(&theirs, &address, self.time());
+            let is_conversion = !is_new_lead
+                && matches!(
+                    roles,
+                    (Some(Role::Lead), Some(Role::Contact))
+                        | (Some(Role::Contact), Some(Role::Lead))
+                )
+                && !settings.shared.contains(EMAIL);
             // The application's ID outranks the address, except that a lead's and a contact's ID may differ.
             let mut rules = settings.clone();
             rules.names.retain(|name| *name != id.name);
@@ -337,16 +359,46 @@ impl<'a> Follower<'a> {
         let is_outranked =
             is_weaker && !settings.keeps_key(&address, &ours.key) && signal.attributes.is_empty();
         let is_former_lead = self.person.is_lead && our_role == Some(Role::Converted);
-        let is_copy = self.person.is_copy || is_outranked || is_former_lead;
         let is_known = ours.identifiers.contains(&address) && !has_link_from(&ours, &signal.id);
-        let time = if (is_copy && is_known) || is_duplicate {
+        let time = if is_duplicate || (is_known && (is_outranked || is_former_lead)) {
             UNDATED.0
-        } else {
+        } else if self.person.is_copy {
             // A change wins over a copy with the same time.
-            let time = self.person.as_of.unwrap_or_else(|| self.time());
-            time.saturating_sub(i64::from(self.person.is_copy))
+            let time = self.copy_time(&ours, is_known);
+            time.map_or(UNDATED.0, |time| time.saturating_sub(1))
+        } else {
+            self.person.as_of.unwrap_or_else(|| self.time())
         };
         self.event.signal.address_time = Some(time);
         Ok(())
+    }
+
+    /// From when a copied address counts, or `None` if it only fills a gap.
+    fn copy_time(&self, customer: &Customer, is_known: bool) -> Option<i64> {
+        let origin = self.address_origin(customer);
+        match self.person.as_of {
+            // The date orders this application's addresses, but it may not have heard of a change made elsewhere.
+            Some(time) if time > UNDATED.0 => (!is_known || origin.is_some()).then_some(time),
+            _ if is_known => None,
+            Some(_) if origin != Some(record_type(&self.event.signal.r#type)) => None,
+            _ => Some(self.time()),
+        }
+    }
+
+    /// The type of record that supplied the customer's current address, if it came through this hook.
+    fn address_origin<'c>(&self, customer: &'c Customer) -> Option<&'c str> {
+        let current = Identifier::new(EMAIL, &customer.address(EMAIL)?).ok()?;
+        let linked = if current == customer.key {
+            &self.person.id
+        } else {
+            &current
+        };
+        let mut links = customer.links.linked.iter();
+        match &links.find(|link| link.identifier == *linked)?.cause {
+            LinkCause::Signal { source, kind, .. } if *source == self.event.signal.source => {
+                Some(record_type(kind))
+            }
+            _ => None,
+        }
     }
 }
