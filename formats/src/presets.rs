@@ -27,6 +27,12 @@ const LEVEL_9_LINE: &str = "# This line needs feature level 9.";
 const LEVEL_10_LINE: &str = "# This line needs feature level 10.";
 /// The start of a comment whose text applies only below feature level 9.
 const BELOW_LEVEL_9: &str = "# Below feature level 9: ";
+/// The rule for Twilio's `phone` up to 0.3.0, which keeps prefixes such as `whatsapp:`.
+const PREFIXED_PHONE: &str =
+    r#"phone: 'has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To'"#;
+/// The rule that replaces it in new integrations.
+const BARE_PHONE: &str = r#"phone: >-
+    (has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To).replace("whatsapp:", "").replace("rcs:", "")"#;
 const FILE_NAMES: [&str; 4] = ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"];
 
 /// Each preset's name and files, in the order of [`FILE_NAMES`].
@@ -138,6 +144,13 @@ impl Files {
     pub fn built_in() -> impl Iterator<Item = (&'static str, Files)> {
         let all = BUILT_IN.iter();
         all.map(|(name, files)| (*name, Files::from(files.map(str::to_owned))))
+    }
+
+    /// Makes a built-in preset identify customers as its installed version does, because their executions have those keys.
+    pub fn keep_identifiers(&mut self, installed: &Files) {
+        if installed.hook.contains(PREFIXED_PHONE) {
+            self.hook = self.hook.replace(BARE_PHONE, PREFIXED_PHONE);
+        }
     }
 
     /// Removes the rules of a built-in preset that a node at feature level 9 cannot read.
@@ -390,6 +403,18 @@ mod tests {
                 assert_eq!(hook.unwrap().features, [], "{name}");
             }
         }
+    }
+
+    #[test]
+    fn only_an_installed_twilio_keeps_the_prefix_of_a_phone_number() {
+        let mut files = built_in("twilio").files;
+        files.keep_identifiers(&Files::default());
+        assert!(files.hook.contains(BARE_PHONE));
+        files.keep_identifiers(&Files {
+            hook: format!("customer:\n  {PREFIXED_PHONE}\n"),
+            ..Files::default()
+        });
+        assert!(files.hook.contains(PREFIXED_PHONE) && !files.hook.contains(BARE_PHONE));
     }
 
     #[test]

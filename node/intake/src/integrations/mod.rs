@@ -189,7 +189,7 @@ impl IntegrationsService {
             env: check.secret_env,
             file: check.secret_file,
         }));
-        let outdated = record.newer_files().is_some();
+        let outdated = record.is_outdated(&self.api);
         let files = record.files;
         let custom_files = record.custom.then(|| v1::PresetFiles {
             preset: files.preset.clone(),

@@ -6,6 +6,7 @@
 use super::Record;
 use sojourn_engine::catalog::TextKind;
 use sojourn_formats::presets::{Files, Preset};
+use sojourn_journey::feature::Feature;
 use sojourn_node_runtime::context::ApiContext;
 use sojourn_proto::stored::CatalogHook;
 
@@ -14,13 +15,37 @@ fn rules(document: &str) -> Option<&str> {
     document.split("# If common_signals is set").next()
 }
 
+/// Adapts a built-in preset to the cluster's feature level, and to the integration that it updates.
+pub(super) fn adapt(api: &ApiContext, files: &mut Files, installed: Option<&Record>) {
+    if let Some(installed) = installed.filter(|record| record.incoming) {
+        files.keep_identifiers(&installed.files);
+    }
+    if api.require(Feature::OptOutRules).is_err() {
+        files.restrict_to_level_8();
+    } else if api.require(Feature::HookPeople).is_err() {
+        files.restrict_to_level_9();
+    }
+}
+
 impl Record {
+    /// Whether saving it again would change it.
+    pub(super) fn is_outdated(&self, api: &ApiContext) -> bool {
+        self.newer_files().is_some_and(|mut files| {
+            adapt(api, &mut files, Some(self));
+            self.differs_from(&files)
+        })
+    }
+
+    fn differs_from(&self, files: &Files) -> bool {
+        (self.incoming && rules(&files.hook) != rules(&self.files.hook))
+            || (self.outgoing && files.endpoint != self.files.endpoint)
+    }
+
     /// The current files of its preset, if they differ in a part that it uses.
-    pub(super) fn newer_files(&self) -> Option<Files> {
-        let (_, files) = Files::built_in().find(|(name, _)| *name == self.preset)?;
-        let differs = (self.incoming && rules(&files.hook) != rules(&self.files.hook))
-            || (self.outgoing && files.endpoint != self.files.endpoint);
-        (differs && !self.custom).then_some(files)
+    fn newer_files(&self) -> Option<Files> {
+        let (_, mut files) = Files::built_in().find(|(name, _)| *name == self.preset)?;
+        files.keep_identifiers(&self.files);
+        (self.differs_from(&files) && !self.custom).then_some(files)
     }
 
     fn owning(api: &ApiContext, hook: &CatalogHook) -> Option<Record> {
@@ -45,7 +70,7 @@ pub(crate) fn newer_document(api: &ApiContext, hook: &CatalogHook, stored: &str)
 
 /// A warning if the hook belongs to an outdated integration.
 pub(crate) fn warning(api: &ApiContext, hook: &CatalogHook) -> Option<String> {
-    Record::owning(api, hook)?.newer_files()?;
+    Record::owning(api, hook).filter(|record| record.is_outdated(api))?;
     Some(format!(
         "this hook comes from an older preset, which may miss opt-outs or use the wrong address; update it with \
          `sojourn integration add {}`",

@@ -6,7 +6,6 @@
 
 use super::{IntegrationsService, Record, WEBHOOK_SECRET, blocking, describe, overrides};
 use sojourn_formats::presets::{Files, Preset, Values};
-use sojourn_journey::feature::Feature;
 use sojourn_journey::linking::Settings;
 use sojourn_journey::signal::Identifier;
 use sojourn_node_journeys::journeys::JourneysService;
@@ -223,10 +222,8 @@ impl IntegrationsService {
         Identifier::new(name, "x").map_err(|why| errors::invalid_field("name", why))?;
         let before = self.saved(space, name).map(|saved| Record::of(&saved));
         let mut record = updated(before.as_ref(), request)?;
-        if !record.custom && self.api.require(Feature::OptOutRules).is_err() {
-            record.files.restrict_to_level_8();
-        } else if !record.custom && self.api.require(Feature::HookPeople).is_err() {
-            record.files.restrict_to_level_9();
+        if !record.custom {
+            super::outdated::adapt(&self.api, &mut record.files, before.as_ref());
         }
         let before = before.unwrap_or_default();
         let (hook, endpoint) = (self.hook(space, name), self.endpoint(space, name));
