@@ -113,6 +113,11 @@ fn usable(name: &str, value: &str) -> Option<Identifier> {
 }
 
 impl Definition {
+    /// Whether the document has `person`, and can therefore merge customers.
+    pub fn has_person(&self) -> bool {
+        self.person.is_some()
+    }
+
     /// Applies `person` to an event with these identifiers.
     pub(super) fn person(
         &self,

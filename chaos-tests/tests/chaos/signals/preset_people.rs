@@ -1,6 +1,7 @@
 //! Presets follow people through merges, lead conversions and changes of address, whatever the order of events.
 
 use crate::consent::restores::{backup, restore};
+use crate::support::guarded::Guarded;
 use crate::support::mailing::{OFFER, Shop, eventually};
 use crate::support::senders::{FORM, post, put_hook, received, request, use_types};
 use crate::support::{publish, says, send, signal};
@@ -287,4 +288,24 @@ async fn a_restore_keeps_merges_and_a_late_merge_still_respects_an_erasure() -> 
     ensure!(reach(shop, "test.probe", &old).await? != reach(shop, "test.probe", &new).await?);
     story["events"] = json!([story["events"][1]]);
     tell(shop, &url, &story, ORDERS[0], 1).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn adding_person_to_a_hook_needs_the_permission_to_merge() -> Result<()> {
+    let guarded = Guarded::start().await?;
+    let developer = guarded.client(&guarded.token_with("default", &["signals.define"]).await?)?;
+    let document = json!({ "type": "item.kind", "customer": { "crm": "item.id" }, "person": { "identifier": "crm" } });
+    let hook = sojourn_client::wire::Hook {
+        name: "crm".to_owned(),
+        document: document.to_string(),
+        ..Default::default()
+    };
+    let refusal = developer.put_hook(hook.clone(), "test").await.err();
+    says(
+        &refusal.context("it was saved")?.to_string(),
+        "executions.override",
+    )?;
+    guarded.admin()?.put_hook(hook.clone(), "test").await?;
+    developer.put_hook(hook, "test").await?;
+    Ok(())
 }

@@ -25,6 +25,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use deliveries::KEPT;
 use prost::Message;
+use sojourn_engine::access::Permission;
 use sojourn_engine::catalog::{CatalogState, Hooks};
 use sojourn_engine::clock;
 use sojourn_journey::feature::Feature;
@@ -158,8 +159,33 @@ impl HooksService {
         {
             self.api.require(Feature::SignUps)?;
         }
+        self.authorize_merges(&call, &request).await?;
         let (here, needs) = (|| self.save(&call, &request), Some(Feature::Hooks));
         at_catalog_owner(&self.api, &call, rpc::hooks::Put, needs, &request, here).await
+    }
+
+    /// `person` merges customers despite conflicts, so adding it to a hook needs the same permission as a manual merge.
+    pub(super) async fn authorize_merges(
+        &self,
+        call: &CallContext,
+        request: &v1::PutHookRequest,
+    ) -> Result<(), Status> {
+        let (space, state) = (workspace(&request.workspace)?, self.api.catalog.state());
+        let allowed = call
+            .caller
+            .require(&state.access, Permission::ExecutionsOverride, space);
+        let (Err(refusal), Some(hook)) = (allowed, request.hook.clone()) else {
+            return Ok(());
+        };
+        let stored = state.hooks.get(space, &hook.name).map(|h| definition(h));
+        blocking(move || {
+            let merges = |hook: &v1::Hook| matches!(validate::mapping(hook), Ok(Some(document)) if document.has_person());
+            if merges(&hook) && !stored.as_ref().is_some_and(merges) {
+                return Err(refusal);
+            }
+            Ok(())
+        })
+        .await
     }
 
     /// Validates a hook, and checks that the caller may use its secret.

@@ -306,6 +306,7 @@ impl IntegrationsService {
         if record.incoming {
             self.may_change_hooks(call, space)?;
             let needs_secret = described.credentials.iter().any(|c| c.incoming);
+            let is_built_in = !record.custom && edited.hook.is_none();
             let earlier = (hook, edited.hook);
             put_hook.hook = Some(new_hook(
                 request,
@@ -314,6 +315,9 @@ impl IntegrationsService {
                 earlier,
             )?);
             hooks.check(call, &put_hook).await?;
+            if !is_built_in {
+                hooks.authorize_merges(call, &put_hook).await?;
+            }
         }
 
         let dropped = (
