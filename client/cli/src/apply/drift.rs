@@ -96,6 +96,10 @@ pub(super) fn problems(drift: &[Drift], choice: Option<OnDrift>) -> Vec<Problem>
     }));
     if let Some(last) = problems.last_mut() {
         last.detail.help = String::from(match choice {
+            Some(OnDrift::Stop) if drift.iter().all(|one| one.change == "saved") => {
+                "these objects have never been applied, so your edits cannot be told from other people's; \
+                 review `--on-drift overwrite --dry-run`, then apply once with `--on-drift overwrite`"
+            }
             Some(OnDrift::Stop) => {
                 "update the directory to match (see `sojourn pull`), or choose `--on-drift keep` or `--on-drift overwrite`"
             }
