@@ -143,7 +143,7 @@ pub fn plan_capped(
         change.activity.record(IMPORTED, Occurrences::at(time));
     }
     if Feature::SignUps.is_available_at(level) {
-        let mark = unconfirmed::mark(&customer, is_new, signal, time);
+        let mark = unconfirmed::mark(&customer, signal, time);
         change.attributes.extend(mark);
     }
     change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);

@@ -1,6 +1,6 @@
 //! Marks customers who exist only because someone typed their address into a public form.
 
-use super::consent::{CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
+use super::consent::{CHANGED_SIGNAL, SUBSCRIBED_SIGNAL, UNSUBSCRIBED};
 use crate::customer::{Attribute, Customer};
 use crate::signal::{IMPORTED, Signal};
 use crate::time::Time;
@@ -36,18 +36,31 @@ fn vouches(signal: &Signal) -> bool {
     }
 }
 
+/// Whether a record says nothing about its person, because it is new or takes the place of an erased one.
+fn is_blank(customer: &Customer) -> bool {
+    customer.identifiers.len() == 1
+        && customer.attributes.keys().all(|name| name == UNSUBSCRIBED)
+        && customer.runs.is_empty()
+        && customer.broadcasts.is_none()
+        && customer.early.is_empty()
+        && customer.waiting.is_empty()
+        && customer.activity.signals.is_empty()
+        && customer.activity.filtered.is_empty()
+        && customer.audiences.record().tallies.is_empty()
+}
+
 /// The new value of the mark, if a signal changes it.
 pub(crate) fn mark(
     customer: &Customer,
-    is_new: bool,
     signal: &Signal,
     occurred: Time,
 ) -> Option<(String, Attribute)> {
-    let changes = if is_new {
-        signal.address_time == Some(UNVERIFIED) && !vouches(signal)
+    let is_form = signal.address_time == Some(UNVERIFIED);
+    let changes = if is_form {
+        is_blank(customer) && !vouches(signal)
     } else {
         is_marked(customer) && vouches(signal)
     };
-    let value = Value::Bool(is_new);
+    let value = Value::Bool(is_form);
     changes.then(|| (ATTRIBUTE.to_owned(), Attribute { value, occurred }))
 }
