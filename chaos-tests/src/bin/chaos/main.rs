@@ -15,29 +15,29 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::time::Duration;
 
-/// A chaos run on real processes
+/// Inject faults into a cluster of real processes
 #[derive(Debug, Parser)]
 #[command(name = "chaos", version)]
 struct Args {
-    /// How long the nodes are treated badly
+    /// How long to inject faults, in minutes
     #[arg(long, default_value_t = 20.0, value_name = "N")]
     minutes: f64,
-    /// How many nodes: three to five
+    /// The number of nodes, from three to five
     #[arg(long, default_value_t = 5, value_name = "N", value_parser = clap::value_parser!(u8).range(3..=5))]
     nodes: u8,
-    /// Decides what is done; drawn, if it is not given
+    /// The seed of the fault schedule; random by default
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Where the report is written, in Markdown
+    /// Write the Markdown report to this file
     #[arg(long, default_value = "chaos.md", value_name = "FILE")]
     report: PathBuf,
-    /// Calls of clients a second at most; by default 150 for a release build, 30 for a debug build
+    /// The maximum number of client calls per second; by default 150 for a release build and 30 for a debug build
     #[arg(long, value_name = "N")]
     rate: Option<f64>,
-    /// How many shards: a power of two
+    /// The number of shards, which must be a power of two
     #[arg(long, default_value_t = 4, value_name = "N")]
     shards: u16,
-    /// Only these, by the beginnings of their words: `--only kill --only links`
+    /// Inject only the faults whose names start with this: `--only kill --only links`
     #[arg(long, value_name = "WORDS")]
     only: Vec<String>,
 }

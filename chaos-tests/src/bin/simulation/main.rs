@@ -16,44 +16,44 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::time::FormatTime;
 
-/// Simulated worlds that try to break the cluster
+/// Run deterministic simulations of a cluster with injected faults
 #[derive(Debug, Parser)]
 #[command(name = "simulation", version)]
 struct Args {
-    /// The seed of the first world; drawn, if it is not given
+    /// The first seed; random by default
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// How many worlds, each with the next seed
+    /// The number of consecutive seeds to run
     #[arg(long, default_value_t = 1, value_name = "N")]
     count: u64,
-    /// What the groups replicate: each seed is a world of lists and one of shards, unless one of them is asked for
+    /// The state machine to replicate; by default, each seed runs with both
     #[arg(long, value_name = "WHICH")]
     of: Option<OfArg>,
-    /// Run every world twice, and compare
+    /// Run each simulation twice to check that it is deterministic
     #[arg(long)]
     twice: bool,
-    /// Of each broken world, look for a smaller one that is broken too, and print how to run it
+    /// Reduce each failing simulation to a smaller one, and print how to run it
     #[arg(long)]
     shrink: bool,
-    /// Something that is another than the seed says (`crashes=0`, `clients=2`, `fault_phase=3000`); may be given several times
+    /// Override a setting derived from the seed (`crashes=0`, `clients=2`, `fault_phase=3000`); can be repeated
     #[arg(long, value_name = "NAME=NUMBER", value_parser = shrink::setting)]
     set: Vec<Setting>,
-    /// Put a bug back, to see whether it is found; ends with the first world that finds it
+    /// Reintroduce a known bug, and stop at the first simulation that finds it
     #[cfg(feature = "put-back")]
     #[arg(long, value_name = "WHICH")]
     bug: Option<Bug>,
-    /// Say what each world was, not only those that are broken
+    /// Report passing simulations too
     #[arg(long, short)]
     verbose: bool,
-    /// Log what goes on in the worlds, on stderr with node and time: `debug`, `openraft=debug,sojourn_cluster=trace`
+    /// Log to stderr, with node and time, using this filter: `debug`, `openraft=debug,sojourn_cluster=trace`
     #[arg(long, value_name = "FILTER")]
     log: Option<String>,
 }
 
-/// What the groups of a world replicate.
+/// The state machine that a simulation replicates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum OfArg {
-    /// Lists: the layer of order and place alone
+    /// Append-only lists, which test only replication and placement
     Lists,
     /// The node's shards
     Shards,
@@ -86,17 +86,17 @@ fn start_logging(filter: &str) -> anyhow::Result<()> {
 #[cfg(feature = "put-back")]
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
 enum Bug {
-    /// A write of the log counts before it is on disk
+    /// A log write is acknowledged before it is on disk
     AckBeforeFsync,
     /// A read is answered without asking a majority
     StaleRead,
-    /// Who leads owns at once, before what was acknowledged is applied there
+    /// A new leader serves requests before it has applied all acknowledged entries
     NoBarrier,
-    /// A decision names how many there were before it, and not which was the last
+    /// A decision identifies its predecessor by sequence number instead of by ID
     SequenceNumber,
-    /// A replica that joins does not take over which signals were decided
+    /// A new replica does not receive the receipts of earlier signals
     ForgottenReceipts,
-    /// A new owner does not arm the timers that were armed before
+    /// A new owner does not rearm existing timers
     ForgottenTimers,
     /// Routing skips a record that it has seen redirect
     CachedPointer,

@@ -25,10 +25,10 @@ const WITHIN: Duration = Duration::from_secs(600);
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// How many webhooks are sent
+    /// The number of webhooks to send
     #[arg(long, default_value_t = 10_000, value_name = "N")]
     actions: usize,
-    /// How often a node is killed meanwhile
+    /// How many times to kill a node during delivery
     #[arg(long, default_value_t = 5, value_name = "N")]
     kills: usize,
     #[command(flatten)]

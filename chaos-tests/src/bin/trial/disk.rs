@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// How many signals, in thousands; a customer has ten
+    /// The number of signals, in thousands; each customer gets ten
     #[arg(long, default_value_t = 1_000, value_name = "N")]
     thousands: u64,
     #[command(flatten)]

@@ -24,19 +24,19 @@ const AFTER: Duration = Duration::from_secs(4);
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// How many kills, at a rate and again with so many in flight
+    /// The number of kills in each run: one run at a fixed rate, and one at a fixed concurrency
     #[arg(long, default_value_t = 20, value_name = "N")]
     kills: u32,
-    /// How many signals are without an answer at once, where that is what is set
+    /// The number of signals in flight in the fixed-concurrency run
     #[arg(long, default_value_t = 64, value_name = "N")]
     in_flight: usize,
-    /// Signals a second; by default half of what the machine takes with so many in flight
+    /// Signals per second in the fixed-rate run; by default, half the measured throughput
     #[arg(long, value_name = "RATE")]
     rate: Option<f64>,
-    /// How many customers
+    /// The number of customers
     #[arg(long, default_value_t = 2_000, value_name = "N")]
     customers: usize,
-    /// Only at the rate
+    /// Skip the fixed-concurrency run
     #[arg(long)]
     open_only: bool,
     #[command(flatten)]

@@ -14,22 +14,22 @@ use std::time::{Duration, Instant};
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// How often each
+    /// How many times to run each scenario
     #[arg(long, default_value_t = 3, value_name = "N")]
     times: u32,
-    /// Only these
+    /// Run only these scenarios
     #[arg(long, value_delimiter = ',', value_name = "WHAT")]
     only: Vec<LoanScenario>,
-    /// One application in so many; 1: all
+    /// Use one application in N; 1 uses all of them
     #[arg(long, default_value_t = 1, value_name = "N")]
     part: u64,
     /// Use this many synthetic applications instead of the loan file [default without the file: 2000]
     #[arg(long, value_name = "N", conflicts_with = "part", value_parser = clap::value_parser!(u32).range(50..))]
     synthetic: Option<u32>,
-    /// How long a killed node is away
+    /// How long a killed node stays down
     #[arg(long, default_value_t = 10, value_name = "SECONDS")]
     away: u64,
-    /// The binary of another version, to begin with where nodes are upgraded; without it none are
+    /// The binary to upgrade from; without it, upgrades are skipped
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
     #[command(flatten)]

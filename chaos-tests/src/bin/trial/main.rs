@@ -18,7 +18,7 @@ mod timers;
 use clap::Parser;
 use std::process::ExitCode;
 
-/// Trials of a cluster on this machine
+/// Measure a cluster on this machine
 #[derive(Debug, Parser)]
 #[command(name = "trial", version)]
 struct Trial {
@@ -28,19 +28,20 @@ struct Trial {
 
 #[derive(Debug, clap::Subcommand)]
 enum Kind {
-    /// The whole loan file into three nodes, calm and with something that happens in the middle: are the figures exact?
+    /// Import the loan file into three nodes, with and without disruptions, and check that the counts are exact
     Loan(loan::Args),
-    /// Owners killed under load: the longest time without an answer
+    /// Kill owners under load, and measure the longest gap in service
     Gaps(gaps::Args),
-    /// A node joins, one is drained, a dead one is replaced, under load: time, gaps, throughput, balance
+    /// Add, drain and replace nodes under load, and measure duration, gaps, throughput and balance
     Moves(moves::Args),
-    /// Migrate executions under load while a node is killed: duration, and signal latency against its quiet value
+    /// Migrate executions under load while a node is killed, and measure the duration and the effect on signal latency
     Migrate(migrate::Args),
-    /// Webhooks to a real receiver while owners are killed: does each arrive?
+    /// Check that every webhook reaches a real receiver while owners are killed
     Actions(actions::Args),
-    /// Timers that are due together, and overdue after an hour: do all fire, and are signals answered meanwhile?
+    /// Check that timers all fire when they are due together or an hour overdue, and that signals are answered meanwhile
     Timers(timers::Args),
-    /// Signals with 200 B of varied data into one node: bytes of history and of a backup for each, times of backup and restore
+    /// Measure history and backup bytes per signal, and backup and restore times, on one node with 200 B of varied data per
+    /// signal
     Disk(disk::Args),
     /// Compare the CPU cost of a signal with linked identifiers, with a token, and in another build
     Cost(cost::Args),
@@ -50,10 +51,10 @@ enum Kind {
     Table(table::Args),
 }
 
-/// How many shards, and of what, each trial begins with.
+/// The cluster options that the trials share.
 #[derive(Clone, Copy, Debug, clap::Args)]
 struct Cluster {
-    /// How many shards: a power of two
+    /// The number of shards, which must be a power of two
     #[arg(long, default_value_t = 16, value_name = "N")]
     shards: u16,
 }

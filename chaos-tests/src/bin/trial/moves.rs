@@ -23,13 +23,13 @@ const EVEN: f64 = 0.25;
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// How many executions there are
+    /// The number of executions
     #[arg(long, default_value_t = 200_000, value_name = "N")]
     executions: usize,
-    /// Signals a second meanwhile; by default half of what the machine takes
+    /// Signals per second during the moves; by default, half the measured throughput
     #[arg(long, value_name = "RATE")]
     rate: Option<f64>,
-    /// How many signals are without an answer at once while executions are made
+    /// The number of signals in flight while the executions are created
     #[arg(long, default_value_t = 256, value_name = "N")]
     in_flight: usize,
     #[command(flatten)]

@@ -30,13 +30,13 @@ const DOWN: Duration = Duration::from_secs(3_600);
 
 #[derive(Debug, clap::Args)]
 pub struct Args {
-    /// How many timers
+    /// The number of timers
     #[arg(long, default_value_t = 100_000, value_name = "N")]
     pub timers: usize,
-    /// Signals a second meanwhile
+    /// Signals per second while the timers fire
     #[arg(long, default_value_t = 200.0, value_name = "RATE")]
     pub rate: f64,
-    /// How long making the timers takes at most: they are due then
+    /// The time allowed for creating the timers, after which they are due
     #[arg(long, default_value_t = 120, value_name = "SECONDS")]
     pub making: u64,
     #[command(flatten)]
