@@ -5,7 +5,7 @@ use axum::response::{IntoResponse, Response};
 use sojourn_console::File;
 use std::io::Read;
 
-/// The policy of each page; `console/policy.ts` has the same for its own tests.
+/// The Content Security Policy. `console/policy.ts` has a copy for the console's tests.
 const POLICY: &str = "default-src 'none'; script-src 'self'; worker-src 'self'; style-src 'self'; \
     img-src 'self' data:; font-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; \
     frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types default";
@@ -16,7 +16,7 @@ const HEADERS: [(HeaderName, &str); 3] = [
     (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
 ];
 
-/// The file of an address. What is no file is an address of the page: it reads it itself.
+/// Serves a static file. Other paths get the index page, which does its own routing.
 pub async fn serve(uri: Uri, headers: HeaderMap) -> Response {
     if let Some(why) = sojourn_console::missing() {
         let text = format!(
@@ -29,16 +29,16 @@ pub async fn serve(uri: Uri, headers: HeaderMap) -> Response {
     if let Some(file) = sojourn_console::file(path) {
         return send(StatusCode::OK, file, &headers);
     }
-    // a page that was open while the server was replaced asks for what the old one had, and then loads itself again
+    // A page left open during an upgrade requests old assets, and reloads when they are missing.
     let nothing = path.starts_with("/assets/") || path.starts_with("/sojourn.");
     match sojourn_console::file("/index.html") {
-        // it says itself what it does not know; programs see the status
+        // The console renders its own not-found page, while programs see the status code.
         Some(page) if !nothing => send(status(path), page, &headers),
         _ => (StatusCode::NOT_FOUND, HEADERS, "not found\n").into_response(),
     }
 }
 
-/// Whether an address may be one of a page, as in `console/src/address/place.ts`.
+/// Whether a path may be a console route, as in `console/src/address/route.ts`.
 fn status(path: &str) -> StatusCode {
     let is_page = matches!(path, "/" | "/cluster" | "/login")
         || path.starts_with("/w/")

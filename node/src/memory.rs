@@ -5,7 +5,7 @@ use sojourn_node_allocator::{collect, open_thread_cache};
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
-/// A worker looks at most this often.
+/// The minimum interval between a worker's checks.
 const EVERY: Duration = Duration::from_secs(5);
 /// Collecting stalls a worker for tens of milliseconds, so a busy node does it only this often.
 const WHILE_BUSY: Duration = Duration::from_secs(600);
@@ -24,7 +24,7 @@ thread_local! {
     static LAST: Cell<Option<Look>> = const { Cell::new(None) };
 }
 
-/// Called by a worker that has nothing to do: gives back what others freed of its memory.
+/// Called by an idle worker, to release its blocks that other threads have freed.
 pub fn give_back() {
     let (at, last) = (Instant::now(), LAST.get());
     if last.is_some_and(|last| at - last.at < EVERY) {

@@ -45,7 +45,7 @@ pub(super) fn object(text: &str) -> Result<serde_json::Value, String> {
     }
 }
 
-/// Reads a list of numbers, `1,64,256`.
+/// Parses a positive number.
 pub(super) fn positive(text: &str) -> Result<usize, String> {
     match text.parse() {
         Ok(number) if number > 0 => Ok(number),

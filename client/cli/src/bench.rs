@@ -82,7 +82,7 @@ pub struct ExecutionsArgs {
     idle: Duration,
 }
 
-/// The journey that is measured: two stages and a way from each to the other.
+/// The benchmark's journey: two stages with a transition in each direction.
 const JOURNEY: &str = "\
 journey: bench
 title: Load of sojourn bench
@@ -110,7 +110,7 @@ pub(super) async fn run(
     }
 }
 
-/// Publishes the journey where it is absent.
+/// Publishes the journey unless it exists.
 async fn prepare(client: &Client, output: &mut Output) -> Result<(), CliError> {
     match client.journey("bench", None).await {
         Ok(_) => return Ok(()),
@@ -125,7 +125,7 @@ async fn prepare(client: &Client, output: &mut Output) -> Result<(), CliError> {
     Ok(())
 }
 
-/// A JSON object of so many bytes (at least those of the empty one).
+/// A JSON object padded to this size, or the smallest possible one.
 fn data(bytes: usize) -> bytes::Bytes {
     const FRAME: &str = r#"{"pad":""}"#;
     if bytes < FRAME.len() {
@@ -134,7 +134,7 @@ fn data(bytes: usize) -> bytes::Bytes {
     format!(r#"{{"pad":"{}"}}"#, "x".repeat(bytes - FRAME.len())).into()
 }
 
-/// A word that no other run has.
+/// A unique ID for this run.
 fn run_id() -> String {
     let id = uuid::Uuid::now_v7().simple().to_string();
     id[id.len() - 12..].to_owned()

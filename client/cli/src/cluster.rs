@@ -85,7 +85,6 @@ pub struct PlanArgs {
     force: bool,
 }
 
-/// The wish that a node is removed.
 fn removal(node: u64, force: bool) -> ClusterChange {
     if force {
         ClusterChange::Remove(node)

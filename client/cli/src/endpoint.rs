@@ -278,7 +278,7 @@ fn milliseconds(flag: &str, time: Option<Duration>) -> Result<u32, CliError> {
     match time {
         None => Ok(0),
         Some(time) => match u32::try_from(time.as_millis()) {
-            // 0 on the wire means "the default", which is not what was asked for
+            // The API would treat 0 as the default.
             Ok(0) => Err(CliError::usage(format!("--{flag} must be greater than 0"))),
             Ok(ms) => Ok(ms),
             Err(_) => Err(CliError::usage(format!(
@@ -291,7 +291,7 @@ fn milliseconds(flag: &str, time: Option<Duration>) -> Result<u32, CliError> {
 fn number(flag: &str, number: Option<u32>) -> Result<u32, CliError> {
     match number {
         None => Ok(0),
-        // as with times
+        // The API would treat 0 as the default.
         Some(0) => Err(CliError::usage(format!("--{flag} must be greater than 0"))),
         Some(number) => Ok(number),
     }
@@ -326,7 +326,7 @@ fn table(answer: &v1::ListEndpointsResponse) -> Table {
             (env, "") => format!("${env}"),
             (_, file) => file.to_owned(),
         };
-        // 0 is the default, which the flags of `put` name
+        // 0 stands for the default, which the help of `put` documents.
         let or = |number: u32, default: u32| if number == 0 { default } else { number };
         let state = answer.states.iter().find(|s| s.name == e.name);
         let timeout = format!("{} ms", or(e.timeout_ms, 15_000));
@@ -350,7 +350,7 @@ fn table(answer: &v1::ListEndpointsResponse) -> Table {
     table
 }
 
-/// The endpoints that what is owed waits for, where they take nothing now.
+/// The unavailable endpoints that pending actions are waiting for.
 pub(super) async fn waited_for(
     client: &sojourn_sdk::Client,
     execution: &v1::Execution,

@@ -422,7 +422,7 @@ async fn list(
     };
     let condition = (condition != v1::ExecutionFilter::default()).then_some(condition);
     let order = args.order.map_or(v1::ExecutionOrder::Unspecified, order_of);
-    // the fields of its own are those that a server of any version knows
+    // Servers of every version understand the request's top-level fields.
     let mut all = std::pin::pin!(client.list_by(v1::ListExecutionsRequest {
         journey: f.journey.clone().unwrap_or_default(),
         stage: f.stage.unwrap_or_default(),
@@ -562,7 +562,7 @@ async fn watch(
     let mut announced = false;
     while let Some(what) = seen.next().await {
         match what.map_err(CliError::reading)? {
-            // every shard begins for itself
+            // Each shard announces its own start.
             Watched::Started(_) if announced => {}
             Watched::Started(_) => {
                 announced = true;
@@ -580,7 +580,7 @@ async fn watch(
     ))
 }
 
-/// `named`: the entries are of more than one execution, so each is named.
+/// With `named`, the entry names its execution, for output that mixes several.
 fn entry_out(entry: &v1::TimelineEntry, named: bool, output: &mut Output) {
     if output.json() {
         output.line(&json::timeline_entry(entry));

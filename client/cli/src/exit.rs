@@ -7,24 +7,22 @@ use std::process::ExitCode;
 /// How a command ended, as the shell sees it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// Done.
     Done,
-    /// Answered, and the answer is no.
+    /// The request was refused, or a check failed.
     No,
     /// The command line is wrong.
     Usage,
-    /// It may have been done.
+    /// The request may or may not have taken effect.
     Unknown,
-    /// No server was reached in time, or it had too much to do.
+    /// The server was unreachable or overloaded.
     Unreachable,
-    /// A defect of ours.
+    /// A bug in Sojourn.
     Bug,
     /// Ctrl-C.
     Interrupted,
 }
 
 impl Exit {
-    /// The number.
     pub fn code(self) -> u8 {
         match self {
             Exit::Done => 0,
@@ -76,7 +74,7 @@ impl CliError {
         failed
     }
 
-    /// A query that failed: nothing can be in doubt, for nothing was to be changed.
+    /// Converts a failed query. A query changes nothing, so its outcome is never unknown.
     pub fn reading(error: Error) -> CliError {
         let exit = match error.code() {
             Code::Unreachable | Code::Overloaded | Code::Deadline => Exit::Unreachable,
@@ -102,7 +100,7 @@ impl From<Error> for CliError {
 }
 
 impl From<OpenError> for CliError {
-    /// A mapping that does not fit its file is a wrong command line.
+    /// A mapping that does not fit its file is a usage error.
     fn from(error: OpenError) -> CliError {
         match error {
             OpenError::File(text) => CliError::no(text),

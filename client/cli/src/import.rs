@@ -88,7 +88,7 @@ enum End {
     Complete,
     /// Ctrl-C.
     Interrupted,
-    /// It cannot go on.
+    /// An error stopped the import.
     Stopped(CliError),
 }
 
@@ -113,7 +113,7 @@ pub(super) async fn run(
             "--patience is out of range, expected more than 0 and at most 60s",
         ));
     }
-    // connects once to report at once when no server is there; later breaks are waited for
+    // Connect now to fail fast if there is no server. Later outages are retried.
     let client = global.client().await?;
     if args.history {
         client.require_history().await.map_err(CliError::reading)?;
@@ -293,7 +293,7 @@ struct Seen {
     linked: Option<Linked>,
 }
 
-/// Sends the rows of one or more files as one sequence; gives a summary of each.
+/// Sends the rows of one or more files as one sequence, and returns a summary for each file.
 async fn send(
     client: &Client,
     batch: &Batch,
@@ -385,7 +385,7 @@ async fn send(
     Ok((summaries, end))
 }
 
-/// Passes over the rows that have their answers; gives what became of them.
+/// Skips the rows that an earlier run completed, and returns their results.
 fn go_on(resume: &Resume, source: &mut Source, output: &mut Output) -> Result<Summary, CliError> {
     let (data, state) = (resume.data().display(), resume.path().display());
     let rows = resume.state.rows;

@@ -8,11 +8,11 @@ use sojourn_sdk::{Client, Receipt};
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
-/// Kinds that are kept; of more only the number counts.
+/// The maximum number of distinct causes to track. Further ones are only counted.
 const KINDS: usize = 1_000;
-/// Kinds that are shown.
+/// The maximum number of causes to print.
 const SHOWN: usize = 10;
-/// Executions with incidents that a server is asked for.
+/// The maximum number of executions with incidents to fetch.
 const ASKED: usize = 10_000;
 
 /// Counts by journey, place and message.
@@ -47,7 +47,7 @@ impl Incidents {
         self.sorted().into_iter().map(kind).collect()
     }
 
-    /// A line for each kind.
+    /// Prints one line per cause.
     pub fn tell(&self, output: &mut Output) {
         if self.all == 0 {
             return;
@@ -71,7 +71,7 @@ impl Incidents {
     }
 }
 
-/// The executions that signals of an import have concerned.
+/// The executions that an import's signals affected.
 #[derive(Debug, Default)]
 pub(super) struct Touched {
     journeys: BTreeSet<String>,

@@ -255,7 +255,7 @@ pub(super) async fn run(
     }
 }
 
-/// Reads and compiles a file; what is wrong with it is shown, and `None` returned.
+/// Compiles a file and prints its problems. Returns `None` if it is invalid.
 pub(super) fn compile(path: &Path, output: &mut Output) -> Result<Option<Arc<Compiled>>, CliError> {
     let (checked, problems) = check(path)?;
     tell(path, &problems, output);
@@ -368,7 +368,7 @@ async fn graph(
     output: &mut Output,
 ) -> Result<Exit, CliError> {
     let path = Path::new(&args.journey);
-    // names are slugs: what has a dot or a slash in it can only be a file
+    // Journey names are slugs, so an argument with a dot or a slash must be a file.
     let compiled = if path.is_file() || args.journey.contains(['.', '/']) {
         match compile(path, output)? {
             Some(compiled) => compiled,

@@ -34,7 +34,7 @@ fn position(position: Option<&v1::Position>) -> Value {
     )
 }
 
-/// JSON carried as bytes; as text where it is not JSON after all.
+/// Parses embedded JSON, falling back to a string.
 fn embedded(bytes: &[u8]) -> Value {
     if bytes.is_empty() {
         return Value::Null;
@@ -203,7 +203,6 @@ pub(super) fn signal(s: &v1::Signal) -> Value {
     }))
 }
 
-/// A signal that moved nothing.
 pub(super) fn unmatched(s: &v1::UnmatchedSignal) -> Value {
     present(json!({
         "fate": "unmatched",
@@ -231,7 +230,7 @@ pub(super) fn no_match(s: &v1::NoMatchSample) -> Value {
     }))
 }
 
-/// An event: its number and times, `what` as a word, the rest as on the wire, and `text` to read.
+/// An event's protobuf fields, with its kind in `what` and a description in `text`.
 fn event(e: &v1::Event) -> Value {
     use v1::event::What as W;
     let timer_ref =
@@ -450,7 +449,6 @@ pub(super) fn endpoint(e: &v1::Endpoint) -> Value {
     })
 }
 
-/// An endpoint and its state.
 pub(super) fn endpoint_state(e: &v1::Endpoint, state: Option<&v1::EndpointState>) -> Value {
     let mut value = endpoint(e);
     if let Some(s) = state {

@@ -4,7 +4,7 @@ use serde_json::Value;
 use std::io::{IsTerminal as _, Write};
 use std::sync::{Arc, Mutex};
 
-/// Where a command speaks.
+/// A command's output streams.
 pub struct Output {
     data: Box<dyn Write + Send>,
     talk: Box<dyn Write + Send>,
@@ -13,7 +13,7 @@ pub struct Output {
 }
 
 impl Output {
-    /// To the standard streams. Whether data is for programs is set by the command line that is run.
+    /// Writes to stdout and stderr. The command line decides whether results are JSON.
     pub fn standard() -> Output {
         Output {
             data: Box::new(std::io::stdout()),
@@ -23,7 +23,7 @@ impl Output {
         }
     }
 
-    /// Into memory: what was written is in [`Captured`]. Never a terminal.
+    /// Writes to memory, to be read through [`Captured`]. It never counts as a terminal.
     pub fn captured() -> (Output, Captured) {
         let captured = Captured::default();
         let output = Output {
@@ -39,39 +39,39 @@ impl Output {
         self.json = json;
     }
 
-    /// Whether data is wanted for programs.
+    /// Whether results are printed as JSON.
     pub fn json(&self) -> bool {
         self.json
     }
 
-    /// Whether a person watches the talk, so that a progress bar makes sense.
+    /// Whether stderr is a terminal that can show a progress bar.
     pub fn terminal(&self) -> bool {
         self.terminal
     }
 
-    /// A line (or lines) of data.
+    /// Prints a result, followed by a newline.
     pub fn data(&mut self, text: impl std::fmt::Display) {
         // A closed pipe (`| head`) is not a failure of the command.
         let _ = writeln!(self.data, "{text}");
         let _ = self.data.flush();
     }
 
-    /// Where data goes that is written as a stream.
+    /// The writer for streamed results.
     pub(super) fn stream(&mut self) -> &mut (dyn Write + Send) {
         &mut *self.data
     }
 
-    /// Data for programs: one JSON document, indented.
+    /// Prints one indented JSON document.
     pub fn value(&mut self, value: &Value) {
         self.data(format!("{value:#}"));
     }
 
-    /// One of many JSON documents, a line each.
+    /// Prints a JSON document on one line.
     pub fn line(&mut self, value: &Value) {
         self.data(value);
     }
 
-    /// Names the shards that an answer is without.
+    /// Warns about the shards that are missing from a response.
     pub(super) fn missing(&mut self, shards: &[u32]) {
         if !shards.is_empty() {
             let shards: Vec<String> = shards.iter().map(u32::to_string).collect();
@@ -87,12 +87,12 @@ impl Output {
         self.terminal && !self.json && std::io::stdin().is_terminal()
     }
 
-    /// Asks a yes-or-no question; anything but yes is no. `None` if there is no terminal to ask on, or output is for programs.
+    /// Asks a yes-or-no question, which defaults to no. Returns `None` without a terminal, or with `--json`.
     pub(super) fn confirm(&mut self, question: &str) -> Option<bool> {
         if !self.is_interactive() {
             return None;
         }
-        // a question that cannot be shown or read gets no yes
+        // An I/O error counts as no.
         let _ = write!(self.talk, "{question} [y/N] ");
         let _ = self.talk.flush();
         let mut answer = String::new();
@@ -100,7 +100,7 @@ impl Output {
         Some(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
     }
 
-    /// Something for the person at the keyboard.
+    /// Prints a diagnostic to stderr.
     pub fn talk(&mut self, text: impl std::fmt::Display) {
         // when this fails there is nowhere left to report it
         let _ = writeln!(self.talk, "{text}");
@@ -115,12 +115,12 @@ pub struct Captured {
 }
 
 impl Captured {
-    /// What went to the standard output.
+    /// The captured stdout.
     pub fn data(&self) -> String {
         self.data.text()
     }
 
-    /// What went to the standard error.
+    /// The captured stderr.
     pub fn talk(&self) -> String {
         self.talk.text()
     }

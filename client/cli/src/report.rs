@@ -11,7 +11,6 @@ use sojourn_journey::tally::{Durations, JourneyTally, StageTally};
 use sojourn_proto::v1;
 use sojourn_sdk::{Client, Error};
 
-/// The figures of one journey.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Report {
     pub journey: String,
@@ -24,14 +23,13 @@ pub(super) struct Report {
     pub overrides: u64,
     pub migrated_in: u64,
     pub migrated_out: u64,
-    /// Of a server: the executions that have one now. Of a simulation: how many there were.
+    /// For a server, the executions with an open incident. For a simulation, the total number of incidents.
     pub incidents: u64,
     pub of_server: bool,
     pub messages: Vec<v1::MessageCounts>,
     pub entry_caps: Vec<v1::EntryCapReport>,
 }
 
-/// One stage.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Stage {
     pub stage: String,
@@ -40,7 +38,7 @@ pub(super) struct Stage {
     pub completed: u64,
     pub migrated_in: u64,
     pub migrated_out: u64,
-    /// Seconds, of completed visits; `None` when there are none.
+    /// The mean duration of completed visits, in seconds; `None` if there are none.
     pub mean: Option<f64>,
     pub median: Option<f64>,
     pub p90: Option<f64>,
@@ -73,17 +71,17 @@ impl Flow {
     }
 }
 
-/// How many of them took which way.
+/// The number of moves through one transition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Way {
-    /// Of the transition or deadline; empty: by hand, or the journey does not have it any more.
+    /// Identifies the transition or deadline. Empty for a manual move, or if the journey no longer has it.
     pub place: String,
     pub by_hand: bool,
     pub count: u64,
 }
 
 impl Report {
-    /// What a simulation counted; `stages`: their names in the author's order, and whether each is an end.
+    /// Builds a simulation's report. `stages` has each stage's name and whether it is an end, in definition order.
     pub fn of_tally(
         journey: &str,
         stages: &[(String, bool)],
@@ -145,7 +143,7 @@ impl Report {
         }
     }
 
-    /// The report of a server. It counts how many incidents there were; open ones are found by looking.
+    /// Fetches a server's report. That counts all past incidents, so the open ones need a separate query.
     ///
     /// # Errors
     /// There is no such journey, or no answer.
@@ -168,7 +166,7 @@ impl Report {
         Ok(Report::of_wire(report, incidents))
     }
 
-    /// A server's answer; `incidents`: how many executions have one now.
+    /// `incidents` is the number of executions with an open incident.
     pub fn of_wire(wire: v1::ReportResponse, incidents: u64) -> Report {
         Report {
             journey: wire.journey,
@@ -237,7 +235,7 @@ impl Report {
         }
     }
 
-    /// For programs. Times in seconds.
+    /// Durations are in seconds.
     pub fn json(&self) -> Value {
         let stages: Vec<Value> = self
             .stages

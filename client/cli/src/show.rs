@@ -31,7 +31,7 @@ pub(super) fn time(us: Option<i64>) -> String {
     }
 }
 
-/// A whole number with thousands apart: `13,087`.
+/// Formats an integer with thousands separators: `13,087`.
 pub(super) fn count(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::with_capacity(digits.len() + digits.len() / 3);
@@ -69,7 +69,7 @@ pub(super) fn span(seconds: f64) -> String {
         let text = decimal(seconds, 3);
         return format!("{} s", text.trim_end_matches('0').trim_end_matches('.'));
     }
-    // rounded to the smaller unit first, so that no minute has 60 seconds
+    // Round to the smaller unit first, to avoid results such as `1 min 60 s`.
     let (whole, each, units) = if seconds < 3_599.5 {
         (seconds, 60, ("min", "s"))
     } else if seconds < 86_370.0 {
@@ -132,7 +132,7 @@ pub(super) fn identifier(identifier: Option<&v1::Identifier>) -> String {
     identifier.map_or_else(|| "-".to_owned(), |i| format!("{}={}", i.name, i.value))
 }
 
-/// A value as JSON would write it; bytes, times and lengths as text.
+/// Formats a value as JSON, with bytes, times and durations as text.
 pub(super) fn value(value: Option<&v1::Value>) -> String {
     crate::value::value(value).to_string()
 }
@@ -163,7 +163,7 @@ pub(super) fn fate(fate: Option<v1::Fate>) -> String {
     Fate::of_wire(fate).map_or_else(|| "other".to_owned(), |f| f.to_string())
 }
 
-/// What made a decision: `signal bank.A_SUBMITTED bpic12-0`.
+/// A decision's cause: `signal bank.A_SUBMITTED bpic12-0`.
 pub(super) fn cause(cause: Option<&v1::timeline_entry::Cause>) -> String {
     use v1::timeline_entry::cause::Cause as C;
     match cause.and_then(|c| c.cause.as_ref()) {
@@ -257,7 +257,7 @@ pub(super) fn event(event: &v1::Event) -> String {
             time(Some(e.next))
         ),
         Some(W::Attempted(e)) => {
-            // 0: none was used up so far
+            // 0 means that no attempt has been counted yet.
             let which = match e.attempt {
                 0 => "an attempt".to_owned(),
                 n => format!("attempt {n}"),

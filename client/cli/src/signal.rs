@@ -78,7 +78,7 @@ async fn send(args: SendArgs, global: &GlobalOpts, output: &mut Output) -> Resul
     for identifier in args.customer {
         signal = signal.customer(identifier.name, identifier.value);
     }
-    // read here and not by the parser of the command line, which would print all of it with an error
+    // Parsed here because clap would repeat the whole value in its error.
     if let Some(data) = &args.data {
         signal = signal.data(&object("data", data)?)?;
     }

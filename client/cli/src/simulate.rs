@@ -145,7 +145,7 @@ pub(super) fn run(
     for trouble in &troubles {
         output.talk(format_args!("warning: {trouble}"));
     }
-    // without any time, it stands where it begins
+    // If no signal has a time, the clock stays at its start.
     let clock = end.or((summary.rows() > summary.failures()).then_some(Time::default()));
     let incidents = incidents.into_inner();
     let tally = tally.into_inner();
@@ -291,7 +291,7 @@ fn timeless(all: u64, without: u64) -> Option<String> {
     })
 }
 
-/// A signal as the rules see it, whatever it says.
+/// Converts a signal for the journey rules, without validating it.
 pub(super) fn unchecked(signal: &Signal) -> Result<theirs::Signal, RowError> {
     let wire = &signal.wire;
     let wrong = |column: &str, message: String| RowError {
@@ -326,7 +326,7 @@ pub(super) fn unchecked(signal: &Signal) -> Result<theirs::Signal, RowError> {
     })
 }
 
-/// The same, checked as a server would.
+/// Converts a signal and validates it as a server would.
 fn converted(signal: &Signal) -> Result<theirs::Signal, RowError> {
     let signal = unchecked(signal)?;
     signal.check().map_err(|problems| {

@@ -6,9 +6,7 @@ use unicode_width::UnicodeWidthStr as _;
 /// How a column is aligned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Align {
-    /// Text.
     Left,
-    /// Numbers.
     Right,
 }
 
@@ -27,7 +25,6 @@ pub struct Table {
 }
 
 impl Table {
-    /// A table with these columns.
     pub fn new(columns: &[(&str, Align)]) -> Table {
         Table {
             aligns: columns.iter().map(|(_, align)| *align).collect(),

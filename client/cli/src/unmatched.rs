@@ -34,7 +34,7 @@ pub(super) async fn run(
     } else {
         args.limit
     };
-    // who names a journey, a stage or a type wants to see all of it
+    // With a filter on journey, stage or type, show everything that matches.
     let narrowed = args.journey.is_some() || args.stage.is_some() || args.kind.is_some();
     let filter = UnmatchedFilter {
         journey: args.journey,

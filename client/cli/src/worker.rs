@@ -81,7 +81,7 @@ async fn one(program: Arc<[String]>, call: Call) -> Result<Value, String> {
         .spawn()
         .map_err(wrong)?;
     if let Some(mut input) = child.stdin.take() {
-        // a program need not read it
+        // The program may exit without reading its input.
         let _ = input.write_all(&call.data).await;
     }
     let ended = child.wait_with_output().await.map_err(wrong)?;

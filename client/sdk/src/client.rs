@@ -162,7 +162,7 @@ impl Client {
             self.require_history().await?;
         }
         let (reply, answer) = oneshot::channel();
-        // one that is larger than all of it waits until it is alone
+        // A signal larger than the whole budget waits until the queue is empty.
         let bytes = signal.wire.encoded_len().clamp(1, QUEUE_BYTES);
         let bytes = u32::try_from(bytes).unwrap_or(u32::MAX);
         let handing_over = async {
@@ -173,7 +173,7 @@ impl Client {
                 lanes,
                 deadline,
                 reply,
-                // never closed
+                // The semaphore is never closed.
                 room: room.ok(),
             };
             self.sender.send(submit).await
@@ -308,14 +308,14 @@ impl Client {
         let mut unknown = false;
         let mut avoid: Vec<Address> = Vec::new();
         let mut owner = None;
-        // what a node has answered says more than that another one is down
+        // An error response is more informative than a later failure to reach another node.
         let mut answer: Option<Error> = None;
         loop {
             let node = owner
                 .take()
                 .unwrap_or_else(|| self.nodes.pick(place, &avoid));
             let left = until.saturating_duration_since(Instant::now());
-            // what takes little time leaves half of it for another node, should this one be mute
+            // A quick call saves half of its time for another node, in case this one hangs.
             let halved =
                 policy == RetryPolicy::Quick && self.nodes.has_others(std::slice::from_ref(&node));
             let within = if halved { left / 2 } else { left };
@@ -333,12 +333,12 @@ impl Client {
                     self.nodes.worked(&node);
                     return Ok(answer);
                 }
-                // no code here cancels a call: that is how the transport words the time-out that went along with it
+                // We never cancel calls, so `Cancelled` is the transport reporting a timeout.
                 Some(Err(status)) if status.code() != tonic::Code::Cancelled => {
                     Error::of_status(&status).at_server(&node)
                 }
                 Some(Err(_)) | None => {
-                    // others are asked first for a while, by other calls too
+                    // All calls prefer other nodes for a while.
                     self.nodes.failed(&node);
                     let waited = asked.elapsed().as_secs_f64();
                     let text = format!("{node} did not respond within {waited:.1} s");
@@ -349,12 +349,12 @@ impl Client {
             let error = if unknown { error.unknown() } else { error };
             match error.code() {
                 Code::Unreachable if error.cause().is_empty() => self.nodes.failed(&node),
-                // it answered, so it can be asked
+                // The node responded, so it is not marked as failed.
                 Code::Unreachable => owner = error.moved().and_then(|to| self.nodes.find(to)),
                 Code::Deadline => {}
                 _ => self.nodes.worked(&node),
             }
-            // who has too much to do is asked again; of the others each once, before one is asked twice
+            // Retry an overloaded node. After other errors, try every node once before repeating one.
             if error.code() != Code::Overloaded {
                 avoid.push(node);
                 if !self.nodes.has_others(&avoid) {
@@ -367,7 +367,7 @@ impl Client {
             if !error.cause().is_empty() {
                 answer = Some(error.clone());
             }
-            // an attempt without the time to be answered would turn a known refusal into an unknown outcome
+            // A retry with too little time left would turn a definite refusal into an unknown outcome.
             let needed = answer
                 .as_ref()
                 .map_or(Duration::ZERO, |_| (self.deadline / 5).min(ATTEMPT_NEEDS));

@@ -270,8 +270,8 @@ impl Error {
                 tonic::Code::Unavailable | tonic::Code::Unknown
             )
         {
-            // a connection that broke after the request was given to it: the outcome is not known. tonic often reports
-            // that as if the server had answered "unknown"
+            // The connection broke after the request was sent, so the outcome is unknown. tonic often reports this as an
+            // `Unknown` status from the server.
             error.code = Code::Unreachable;
             error.message = format!("the connection broke: {}", root_cause(status));
             error.unknown = true;

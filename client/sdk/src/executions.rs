@@ -356,7 +356,7 @@ impl Client {
             execution: execution.to_owned(),
             customer: customer.map(Identifier::wire),
         };
-        // no deadline on the call itself: a watch lasts as long as its reader wants
+        // The call has no deadline, because a watch lasts until its reader drops it.
         let place = match customer {
             Some(customer) => self.place(customer),
             None => self.place_of(&ExecutionRef::Id(execution.to_owned())),
@@ -380,7 +380,7 @@ impl Client {
                 ));
             }
         };
-        // what the server sends, or that it is lost; `None` ends both
+        // Merge the server's messages with the liveness check. A `None` from either ends the stream.
         let end = || stream::once(std::future::ready(None));
         let sent = answers.map(Some).chain(end());
         let lost = Box::pin(lost).into_stream().map(|()| {
@@ -402,7 +402,7 @@ impl Client {
                         Watched::Started(Position::of_wire(Some(position)))
                     }
                 })),
-                // something that this library does not know yet
+                // Ignore message kinds from newer servers.
                 Ok(v1::WatchResponse { what: None }) => None,
                 Err(status) => Some(Err(Error::of_status(&status))),
             })

@@ -4,7 +4,7 @@ use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
-/// Different reasons in the result of a replay.
+/// The maximum number of distinct reasons in the result of a replay.
 const REASONS: usize = 5;
 
 impl Client {

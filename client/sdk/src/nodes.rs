@@ -10,17 +10,17 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
-/// Where a node is: `http://10.0.0.1:7410`.
+/// A node's URL, such as `http://10.0.0.1:7410`.
 #[doc(hidden)]
 pub type Address = Arc<str>;
 
-/// How long a connection may take to be made.
+/// The connection timeout.
 const CONNECT_MAX: Duration = Duration::from_secs(2);
-/// How long a node that did not answer is left alone, at first and at most, as long as others can be asked.
+/// The initial and maximum backoff for an unresponsive node. It applies only while others are available.
 const REST_FIRST: Duration = Duration::from_millis(250);
 const REST_MAX: Duration = Duration::from_secs(5);
 
-/// The address in the one form in which it is compared; nodes tell theirs without a scheme.
+/// Normalises an address for comparison. Nodes advertise theirs without a scheme.
 pub(crate) fn address(text: &str) -> Address {
     let text = text.trim().trim_end_matches('/');
     if text.contains("://") {
@@ -30,10 +30,10 @@ pub(crate) fn address(text: &str) -> Address {
     }
 }
 
-/// The nodes.
+/// The known nodes and their connections.
 #[doc(hidden)]
 pub struct Nodes {
-    /// Those that the caller named, never none.
+    /// The addresses that the caller supplied; never empty.
     seeds: Vec<Address>,
     transport: Transport,
     connect_within: Duration,
@@ -43,9 +43,9 @@ pub struct Nodes {
 
 struct Inner {
     channels: HashMap<Address, Channel>,
-    /// Where requests go that any node takes: the same as long as it answers.
+    /// The default node for requests that need no particular owner. It changes only when it fails.
     home: Address,
-    /// Until when who rests, and how often it failed in a row.
+    /// The end of each failed node's backoff, and its number of consecutive failures.
     resting: HashMap<Address, (Instant, u32)>,
 }
 
@@ -134,23 +134,23 @@ impl Nodes {
         &self.transport
     }
 
-    /// Where customers are, as far as is known.
+    /// The latest known topology.
     pub fn view(&self) -> Arc<View> {
         self.view.borrow().clone()
     }
 
-    /// To be notified of changes.
+    /// Subscribes to topology changes.
     pub fn views(&self) -> watch::Receiver<Arc<View>> {
         self.view.clone()
     }
 
-    /// All that could be asked: the seeds, and those that the topology names.
+    /// The seeds and the nodes in the topology.
     pub fn all(&self) -> BTreeSet<Address> {
         let view = self.view();
         self.seeds.iter().chain(view.all()).cloned().collect()
     }
 
-    /// The connection to a node; it connects with its first use, and again by itself after it broke.
+    /// Returns a node's channel, which connects lazily and reconnects automatically.
     pub fn channel(&self, address: &Address) -> Channel {
         let mut inner = self.inner();
         if let Some(channel) = inner.channels.get(address) {
@@ -161,7 +161,7 @@ impl Nodes {
         channel
     }
 
-    /// Keeps a connection that was made already.
+    /// Stores an established connection for reuse.
     pub fn adopt(&self, address: &Address, channel: Channel) {
         self.inner().channels.insert(address.clone(), channel);
     }
@@ -176,8 +176,8 @@ impl Nodes {
         known.find(|known| authority(known) == authority(&wanted))
     }
 
-    /// The node to ask: the owner of the hash, else home, else one that did not fail lately; those to avoid only when
-    /// there is no other.
+    /// Picks the hash's owner, or else the home node, or else one that has not failed recently. Nodes in `avoid` are the last
+    /// resort.
     pub fn pick(&self, hash: Option<u64>, avoid: &[Address]) -> Address {
         let view = self.view();
         let now = Instant::now();
@@ -201,13 +201,13 @@ impl Nodes {
         let others: Vec<&Address> = self.seeds.iter().chain(view.all()).collect();
         if let Some(other) = others.iter().find(|a| usable(&inner, a)) {
             let other = (*other).clone();
-            // an avoided home is only avoided this time; one that rests is left
+            // Replace the home node only if it has failed, not if this call merely avoids it.
             if rests(&inner, &inner.home) {
                 inner.home.clone_from(&other);
             }
             return other;
         }
-        // all rest: who has rested longest, another than the avoided where there is one
+        // Every node is backing off. Of those not avoided, pick the one whose backoff ends first.
         let rested = |a: &&&Address| inner.resting.get(**a).map(|(until, _)| *until);
         others
             .iter()
@@ -216,7 +216,7 @@ impl Nodes {
             .map_or_else(|| inner.home.clone(), |a| (*a).clone())
     }
 
-    /// The same with the connection.
+    /// Like `pick`, but also returns the node's channel.
     pub fn ask(&self, hash: Option<u64>, avoid: &[Address]) -> (Address, Channel) {
         let address = self.pick(hash, avoid);
         let channel = self.channel(&address);
@@ -231,8 +231,8 @@ impl Nodes {
             .any(|a| !than.contains(a))
     }
 
-    /// A node did not answer: it rests, longer each time. When it is asked next it gets a new connection: one whose inner
-    /// task has ended never works again.
+    /// Records a failure and increases the node's backoff. Its channel is replaced, because one whose background task has ended
+    /// never recovers.
     pub fn failed(&self, address: &Address) {
         let mut inner = self.inner();
         inner.channels.remove(address);
@@ -246,7 +246,7 @@ impl Nodes {
             .insert(address.clone(), (until, failures.saturating_add(1)));
     }
 
-    /// A node answered.
+    /// Resets a node's backoff.
     pub fn worked(&self, address: &Address) {
         let mut inner = self.inner();
         if !inner.resting.is_empty() {
@@ -254,7 +254,7 @@ impl Nodes {
         }
     }
 
-    /// Lets go of nodes that neither the caller nor the topology names any more.
+    /// Forgets nodes that are neither seeds nor in the topology.
     pub fn forget_absent(&self) {
         let all = self.all();
         let mut inner = self.inner();

@@ -9,11 +9,11 @@ use crate::transport::Channel;
 use sojourn_proto::v1::{self, cluster_client::ClusterClient};
 use std::time::Duration;
 
-/// How often a node is asked that owes an answer.
+/// The probe interval while a response is outstanding.
 pub(crate) const WHILE_WAITING: Duration = Duration::from_secs(1);
-/// How often a node is asked that only reports what changes.
+/// The probe interval during a watch.
 pub(crate) const WHILE_LISTENING: Duration = Duration::from_secs(5);
-/// How long it may take to answer.
+/// The timeout of a probe.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
 /// Waits until a node does not answer any more.
@@ -22,7 +22,7 @@ pub(crate) async fn lost(channel: Channel, every: Duration) {
         tokio::time::sleep(every).await;
         match tokio::time::timeout(ANSWER_WITHIN, unavailable(channel.clone())).await {
             Ok(None) => {}
-            // a node without a cluster, which is beginning one
+            // The node has no cluster yet, and is creating one.
             Ok(Some(status)) if Error::of_status(&status).cause() == "waiting" => {}
             Ok(Some(_)) | Err(_) => return,
         }

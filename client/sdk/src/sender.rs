@@ -17,10 +17,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
-/// A message of answers may be large: the window's worth of receipts with many parts.
+/// One response can hold a full window of receipts, each with many parts.
 pub(crate) const DECODE_MAX: usize = sojourn_proto::rpc::RESPONSE_BYTES;
 
-/// How often it is checked whether any caller still waits, once all clients are gone.
+/// How often to check for waiting callers after all clients have been dropped.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
 /// Runs until all clients are gone and all signals answered.
@@ -50,7 +50,7 @@ pub(crate) async fn run(
             }
         }
         let room = if open { queue.room() } else { 0 };
-        // once all clients are gone nothing reports a caller that goes too: look now and then
+        // Once all clients are dropped, nothing signals that a caller has stopped waiting, so poll.
         let look = (!open).then(|| now + LOOK_EVERY);
         let reopen = links.wake(&wanted).filter(|_| needed);
         let wake = queue.wake().into_iter().chain(look).chain(reopen).min();
@@ -97,7 +97,7 @@ pub(crate) async fn run(
     }
 }
 
-/// A link was lost, or could not be made.
+/// Handles a link that broke or failed to open.
 fn down(queue: &mut SignalQueue, links: &Links, error: Option<Error>) {
     let Some(error) = error else { return };
     if links.all_hopeless() {
@@ -108,7 +108,7 @@ fn down(queue: &mut SignalQueue, links: &Links, error: Option<Error>) {
     }
 }
 
-/// The nodes to which a link is wanted: those that own something; as long as none is open, all.
+/// The nodes to connect to: the shard owners, or all nodes while no link is open.
 fn addresses(nodes: &Nodes, view: &View, links: &Links) -> BTreeSet<Address> {
     let owning: BTreeSet<Address> = view.owning().into_iter().cloned().collect();
     if owning.is_empty() || !links.any_open() {
@@ -117,8 +117,8 @@ fn addresses(nodes: &Nodes, view: &View, links: &Links) -> BTreeSet<Address> {
     owning
 }
 
-/// Closes links that are not needed once one to an owner is open: to nodes that are gone or own nothing, to a seed that
-/// is a node under another name. One with signals under way stays until they are answered.
+/// Once a link to an owner is open, closes the links to removed nodes, nodes without shards, and seeds that are aliases of
+/// another node. A link stays open while it has signals in flight.
 fn let_go(nodes: &Nodes, view: &View, links: &mut Links, queue: &SignalQueue) {
     let owning = view.owning();
     let straight = links.open().values().any(|a| owning.contains(a));

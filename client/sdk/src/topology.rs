@@ -15,14 +15,14 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// How long a node may take to tell where customers are before another is asked.
+/// How long to wait for a node's first topology before trying another node.
 const FIRST: Duration = Duration::from_secs(5);
 /// When to ask again after a node did not know the service or rejected the credentials.
 const LATER: Duration = Duration::from_secs(30);
-/// When a node that did not answer under its address is looked for again, at first; it doubles up to 32 s.
+/// The initial delay before rechecking an unreachable advertised address. It doubles up to 32 s.
 const CHECK_AGAIN: Duration = Duration::from_secs(1);
 
-/// The hash that places a customer; `None` for an identifier that is not valid, which every node refuses alike.
+/// The hash that selects a customer's shard; `None` for an invalid identifier, which any node will refuse.
 #[doc(hidden)]
 pub fn place(workspace: &str, name: &str, value: &str) -> Option<u64> {
     let workspace = if workspace.is_empty() {
@@ -34,19 +34,19 @@ pub fn place(workspace: &str, name: &str, value: &str) -> Option<u64> {
     Some(identifier::customer_hash(workspace, &key))
 }
 
-/// Which of `count` slices of all hashes this one is in: its high bits, for a power of two.
+/// Maps a hash to one of `count` equal ranges. For a power of two, this takes its high bits.
 #[doc(hidden)]
 pub fn slice(hash: u64, count: usize) -> usize {
     let slice = (u128::from(hash) * count as u128) >> 64;
     usize::try_from(slice).unwrap_or(0)
 }
 
-/// What is known of a cluster; nothing, for a server that is alone or too old to tell.
+/// The known topology. It is empty if the server is standalone or too old to report one.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[doc(hidden)]
 pub struct View {
     nodes: BTreeMap<u64, Address>,
-    /// By shard; 0: not known.
+    /// Each shard's owner, or 0 if it is unknown.
     owners: Vec<u64>,
 }
 
@@ -71,7 +71,7 @@ impl View {
         };
         let nodes = wire.nodes.iter().filter_map(usable).collect();
         let mut owners = wire.owners.clone();
-        // a list that does not fit would place customers wrongly: better none
+        // Discard an inconsistent list, which would misroute customers.
         if usize::try_from(wire.shards) != Ok(owners.len()) || !wire.shards.is_power_of_two() {
             owners.clear();
         }
@@ -98,7 +98,7 @@ impl View {
         self.nodes.values()
     }
 
-    /// Those that own something.
+    /// The nodes that own at least one shard.
     pub fn owning(&self) -> BTreeSet<&Address> {
         let owners: BTreeSet<u64> = self.owners.iter().copied().collect();
         owners.iter().filter_map(|o| self.nodes.get(o)).collect()
@@ -123,7 +123,7 @@ pub(crate) async fn watch(nodes: Weak<Nodes>, view: watch::Sender<Arc<View>>) {
     let mut failures = 0_u32;
     let mut avoid: Vec<Address> = Vec::new();
     loop {
-        // not kept while waiting: this task alone must not keep the connections
+        // Hold no strong reference while waiting, so that this task does not keep the connections alive.
         let Some((address, channel)) = watcher.nodes.upgrade().map(|n| n.ask(None, &avoid)) else {
             return;
         };
@@ -154,7 +154,7 @@ enum Ended {
     Closed,
     /// The node does not know the service.
     Unsupported,
-    /// The node is gone, hangs, or is of another cluster.
+    /// The node is down, hangs, or belongs to another cluster.
     Lost,
     /// The node rejected the client's credentials.
     Denied(Error),
@@ -175,8 +175,8 @@ impl Ended {
 type Named = (u64, Address);
 type Check = Pin<Box<dyn Future<Output = (Named, Option<Channel>)> + Send>>;
 
-/// What is advertised may be unreachable, or lead elsewhere from here: through a tunnel, `127.0.0.1` is another
-/// machine. So a node is only used under its own address once it has answered there, as that node of that cluster.
+/// Uses a node's advertised address only after the right node of the right cluster has responded there. The address may be
+/// unreachable or lead elsewhere: through a tunnel, `127.0.0.1` is another machine.
 struct Watcher {
     nodes: Weak<Nodes>,
     reach: Reach,
@@ -185,13 +185,13 @@ struct Watcher {
     cluster: Option<String>,
     topology: v1::Topology,
     trusted: HashSet<Named>,
-    /// How often those failed that are being looked at.
+    /// The number of failed checks of each unverified node.
     doubtful: HashMap<Named, u32>,
     checks: FuturesUnordered<Check>,
 }
 
 impl Watcher {
-    /// Listens to one node as long as it tells.
+    /// Follows one node's topology stream until it ends.
     async fn listen(&mut self, channel: Channel, failures: &mut u32) -> Ended {
         let lost = presence::lost(channel.clone(), presence::WHILE_LISTENING);
         tokio::pin!(lost);
@@ -246,7 +246,7 @@ impl Watcher {
         View::with_reach(&self.topology, self.reach)
     }
 
-    /// Looks whether a node is where it says to be.
+    /// Verifies a node's advertised address after a delay.
     fn check(&self, named: Named, after: Duration) {
         let Some(channel) = self.nodes.upgrade().map(|n| n.channel(&named.1)) else {
             return;
@@ -281,12 +281,12 @@ impl Watcher {
                 self.doubtful.insert(named.clone(), failures + 1);
                 self.check(named, after);
             }
-            // the topology names it no more
+            // The node has left the topology.
             _ => {}
         }
     }
 
-    /// Tells of the topology, as far as it can be trusted.
+    /// Publishes the verified part of the topology.
     fn publish(&self) {
         let mut new = self.advertised();
         new.nodes
@@ -331,7 +331,7 @@ mod tests {
             (1 << 62, Some("http://10.0.0.2:7410")),
             // no owner is known
             (2 << 62, None),
-            // who owns it is not among the nodes
+            // The owner is not in the list of nodes.
             (u64::MAX, None),
         ];
         for (hash, owner) in cases {

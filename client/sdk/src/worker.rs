@@ -87,7 +87,7 @@ impl Worker {
                 running.join_next().await;
             }
             while running.try_join_next().is_some() {}
-            // Never cancelled to ask for more: the calls of an answer that is under way would wait until their leases end.
+            // Never cancel a poll to ask for more: calls in the dropped response would wait until their leases expire.
             match self.take(self.capacity - running.len()).await {
                 Ok(calls) => {
                     for call in calls {
@@ -128,7 +128,7 @@ impl Worker {
                 result = &mut done => break result,
                 () = tokio::time::sleep(self.lease / 2) => {
                     let ms = u32::try_from(self.lease.as_millis()).unwrap_or(u32::MAX);
-                    // where nobody hears of it, another worker does it too
+                    // If the renewal is lost, another worker may repeat the call.
                     let _ = self.settle(&call.id, What::ExtendMs(ms)).await;
                 }
             }
@@ -140,7 +140,7 @@ impl Worker {
                 ..Default::default()
             }),
         };
-        // without an answer its time ends, and it is done again
+        // If the result is lost, the lease expires and the call is retried.
         let _ = self.settle(&call.id, what).await;
     }
 

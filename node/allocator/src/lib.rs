@@ -17,7 +17,7 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 /// default.
 struct MiMalloc;
 
-/// What mimalloc aligns every block to whose size is a multiple of it (its `MI_MAX_ALIGN_SIZE`).
+/// mimalloc's `MI_MAX_ALIGN_SIZE`: a block whose size is a multiple of this is also aligned to it.
 const ALIGNED_TO: usize = 16;
 
 // SAFETY: the functions are mimalloc's own for each of these, and its blocks may be resized and freed by either kind,
@@ -63,7 +63,7 @@ unsafe impl GlobalAlloc for MiMalloc {
         if thread_cache::keep(block, layout.size()) {
             return;
         }
-        // SAFETY: the caller gives back what one of the others gave.
+        // SAFETY: the caller guarantees that this allocator returned `block`.
         unsafe { mi_free(block.cast()) }
     }
 

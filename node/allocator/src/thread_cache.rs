@@ -64,7 +64,7 @@ pub fn open() {
     OPEN.set(true);
 }
 
-/// Keeps no more blocks, and hands those that it has to `free`.
+/// Closes the cache and passes its blocks to `free`.
 pub fn close(mut free: impl FnMut(*mut u8)) {
     OPEN.set(false);
     for class in 1..=CLASSES {

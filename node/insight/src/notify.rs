@@ -13,7 +13,6 @@ const EMAIL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The content of an email.
 #[derive(Clone, Debug, Default)]
 pub struct Message {
-    /// The subject line.
     pub subject: String,
     /// The body as plain text.
     pub text: String,

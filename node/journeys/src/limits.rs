@@ -14,15 +14,15 @@ pub const TEMPLATE_REVISIONS: usize = 50;
 pub const TEMPLATE_HISTORY_BYTES: usize = 2 << 20;
 /// Bytes of the earlier revisions of all templates in all workspaces.
 pub const TEMPLATE_HISTORIES_BYTES: usize = 64 << 20;
-/// Customers of a replay, unless another number is asked for.
+/// The default number of customers in a replay.
 pub const REPLAYED: usize = 1_000;
-/// Customers of a replay at most.
+/// The maximum number of customers in a replay.
 pub const REPLAYED_MAX: usize = 10_000;
-/// Recorded decisions of one customer that are replayed at most.
+/// The maximum number of decisions replayed per customer.
 pub const REPLAYED_RECORDS: usize = 10_000;
-/// Customers who end elsewhere that a replay names.
+/// The maximum number of customers that a replay lists as ending differently.
 pub const REPLAY_NAMED: usize = 100;
-/// Bytes of all that the steps of a test file show: an answer may have 4 MiB, the file again included.
+/// The maximum size of a test file's step results. The response, which also repeats the file, must fit in 4 MiB.
 pub const TRIED_BYTES: usize = 2 << 20;
 /// The batches of one workspace that are listing, running or paused.
 pub const UNFINISHED_BATCHES: usize = 10;

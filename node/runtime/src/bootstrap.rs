@@ -28,7 +28,7 @@ const FORMAT: u32 = 1;
 /// How long a starting node waits for the catalog.
 const CATALOG_WITHIN: Duration = Duration::from_secs(60);
 
-/// Where others reach this node, and what it is called.
+/// This node's name and advertised addresses.
 #[derive(Clone, Debug)]
 pub struct NodeInfo {
     name: String,
@@ -66,7 +66,7 @@ impl NodeInfo {
         }
     }
 
-    /// From the configuration and the ports that were taken.
+    /// Derives them from the configuration and the bound ports.
     ///
     /// # Errors
     /// A listener that has no address.
@@ -92,7 +92,7 @@ impl NodeInfo {
         })
     }
 
-    /// As the catalog keeps it.
+    /// The node's record for the catalog.
     pub fn stored(&self, id: u64) -> stored::CatalogNode {
         stored::CatalogNode {
             id,
@@ -107,7 +107,7 @@ impl NodeInfo {
         }
     }
 
-    /// As it asks to join.
+    /// The node's request to join a cluster.
     pub fn request(&self, token: Vec<u8>) -> wire::JoinRequest {
         wire::JoinRequest {
             name: self.name.clone(),
@@ -124,7 +124,7 @@ impl NodeInfo {
     }
 }
 
-/// How nodes speak to one another, as far as the configuration says.
+/// The configured settings of the peer transport.
 pub fn peer_config(config: &Config) -> PeerConfig {
     PeerConfig {
         tls: config.listen.peer_tls.as_ref().map(|tls| PeerTls {
@@ -170,7 +170,7 @@ pub async fn open_catalog(
 ) -> Result<Arc<Catalog>, NodeError> {
     let known = history.has_catalog()?;
     let machine = Arc::new(CatalogMachine::new(history));
-    // node 1 begins it, once; every other node is added to it
+    // Node 1 creates the catalog's group, once. Every other node is added to it.
     let begins = folder.node == 1 && joined.is_none();
     let group = if begins && !folder.had_log() {
         let voters = vec![folder.node];
@@ -178,15 +178,15 @@ pub async fn open_catalog(
             .await
     } else {
         let rank = usize::try_from(folder.node.saturating_sub(1)).unwrap_or(0) % 5;
-        // By id, for the layout is in the catalog itself. After many replacements several replicas may share a rank, and with it the
-        // window in which they stand for election.
+        // Rank by node ID, because the layout is stored in the catalog itself. After many replacements, several replicas may
+        // share a rank, and so an election window.
         host.join_group(GroupId::CATALOG, machine.clone(), rank)
             .await
     };
     let group = group.map_err(NodeError::Open)?;
     report_rebuild(&group, known);
     let catalog = Catalog::new(machine.clone(), group.clone(), &me.console_url(config));
-    // node 1 began it, and may have been joined by others since: who votes says its log, in a moment
+    // Others may have joined since node 1 created the group, so wait for the log to tell who the voters are.
     let members = if begins {
         match tokio::time::timeout(CATALOG_WITHIN, group.known_members()).await {
             Ok(members) => members,
@@ -215,7 +215,7 @@ pub async fn open_catalog(
             Err(e) => return Err(NodeError::other(&e)),
         }
         if catalog.facts().is_none() {
-            // its view is built by `follow`, which does not run yet: this one is awaited by its state
+            // Wait on the state, because `follow`, which builds the view, is not running yet.
             catalog
                 .bootstrap(stored::Bootstrap {
                     cluster: folder.cluster.clone(),
@@ -226,7 +226,7 @@ pub async fn open_catalog(
                 .await
                 .map_err(|e| NodeError::other(&e))?;
         } else {
-            // where it is now; with an older data folder, that it is
+            // Record the node's current addresses, or the node itself if its data directory predates node records.
             let announcement = me.announcement(folder);
             let noted = catalog.change_cluster("", crate::limits::DEADLINE, |cluster| {
                 join::announced(cluster, &announcement)
@@ -332,7 +332,7 @@ impl NodeInfo {
     }
 }
 
-/// Announces to the cluster where this node is, until it is known. A cluster that refuses it is reported.
+/// Announces this node's addresses until the cluster has them, and reports if the cluster refuses the node.
 pub async fn say_where(
     membership: Arc<ClusterContext>,
     request: wire::AnnounceRequest,
@@ -351,7 +351,6 @@ pub async fn say_where(
     }
 }
 
-/// What a node says of itself.
 pub fn announcement(me: &NodeInfo, folder: &Folder) -> wire::AnnounceRequest {
     me.announcement(folder)
 }

@@ -10,10 +10,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::Status;
 
-/// When it is looked at again whether there is one.
+/// How often to check whether the key exists.
 const AGAIN: Duration = Duration::from_secs(1);
 
-/// Makes it, unless there is one. Only where the catalog is owned.
+/// Creates the key if it is missing. Must run on the catalog's owner.
 ///
 /// # Errors
 /// The catalog cannot be changed now.
@@ -21,7 +21,7 @@ pub async fn cluster_key(api: &ApiContext, call: &CallContext) -> Result<(), Sta
     if api.catalog.hooks().key().is_some() {
         return Ok(());
     }
-    // a secret must not be one that a world could repeat
+    // A secret must not come from the seeded generator that simulations use.
     #[allow(clippy::disallowed_methods)]
     let key: [u8; 32] = rand::rng().random();
     let create = |state: &sojourn_engine::catalog::CatalogState| {

@@ -9,10 +9,10 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tonic::transport::server::Connected;
 
-/// It offers no vectored writes: h2 then gathers frames of up to 1 KiB in its buffer, instead of those of up to 256 B.
+/// Vectored writes are left out on purpose: without them, h2 buffers frames of up to 1 KiB instead of 256 B.
 pub struct Coalescing<S> {
     stream: S,
-    /// Others have had their turn since the last flush.
+    /// Whether the task has yielded since the last flush.
     yielded: bool,
 }
 
@@ -32,7 +32,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Coalescing<S> {
         buf: &[u8],
     ) -> Poll<io::Result<usize>> {
         if !std::mem::replace(&mut self.yielded, true) {
-            // its first poll has the task woken again when the others have run
+            // Polling this once reschedules the task behind the others.
             std::task::ready!(std::pin::pin!(tokio::task::yield_now()).poll(cx));
         }
         Pin::new(&mut self.stream).poll_write(cx, buf)

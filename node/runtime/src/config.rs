@@ -24,23 +24,19 @@ use std::path::{Path, PathBuf};
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
-    /// Where the data is.
     pub data: Data,
-    /// Where the node listens.
     pub listen: Listen,
-    /// Access control.
     pub access: Access,
-    /// What is chosen once, at bootstrap.
+    /// Cluster creation and membership.
     pub cluster: Cluster,
-    /// Limits that make sense to change.
+    /// The configurable limits.
     pub limits: Limits,
-    /// Checkpoints.
     pub checkpoint: Checkpoint,
-    /// What takes e-mail.
+    /// The email relay.
     pub email: Email,
     /// Where workspaces keep their secrets.
     pub secrets: Secrets,
-    /// Planned backups.
+    /// Scheduled backups.
     pub backup: Backup,
     /// How long history is kept.
     pub retention: Retention,
@@ -48,7 +44,7 @@ pub struct Config {
     pub reports: Reports,
     /// The audit trail.
     pub audit: crate::audit::AuditConfig,
-    /// It is the node of `dev` or `demo`.
+    /// Whether `dev` or `demo` started this node.
     #[serde(skip)]
     pub is_trial: bool,
 }
@@ -82,7 +78,7 @@ impl Reports {
     }
 }
 
-/// How long history is kept. The owner of a shard decides: configure all alike.
+/// How long history is kept. Each shard's owner applies its own setting, so configure all nodes alike.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Retention {
@@ -92,7 +88,7 @@ pub struct Retention {
 }
 
 impl Retention {
-    /// [`Retention::ended`], read.
+    /// Parses the `ended` setting.
     ///
     /// # Errors
     /// As [`Config::load`].
@@ -105,15 +101,15 @@ impl Retention {
     }
 }
 
-/// Planned backups. The node that owns the catalog makes them: configure all alike.
+/// Scheduled backups. The catalog's owner makes them, so configure all nodes alike.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Backup {
     /// A folder that all nodes share, or `s3://bucket/prefix`. Default: none. Since 0.1.
     pub to: Option<String>,
-    /// Seconds between two; 0: by `sojourn backup now` only. Default: a day. Since 0.1.
+    /// Seconds between backups; 0 turns the schedule off. Default: a day. Since 0.1.
     pub every_seconds: u64,
-    /// Days after which one is deleted. Default: 35. Since 0.1.
+    /// How many days backups are kept. Default: 35. Since 0.1.
     pub keep_days: u16,
     /// Where the credentials for a bucket come from. Default: `keys`.
     pub credentials: BucketCredentials,
@@ -121,7 +117,6 @@ pub struct Backup {
     pub key_file: Option<PathBuf>,
 }
 
-/// Where the data is.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Data {
@@ -136,19 +131,18 @@ pub struct Cluster {
     /// How many shards: a power of two, 1 to 1,024. Chosen at bootstrap, read from the catalog afterwards. Default: 16.
     /// Since 0.1.
     pub shards: u16,
-    /// With a new data folder: begin a new cluster. Default: false. Since 0.1.
+    /// Create a new cluster if the data directory is empty. Default: false. Since 0.1.
     pub bootstrap: bool,
-    /// Peer addresses, host:port, of nodes of the cluster: a new data folder joins them, any other looks for its peers there
-    /// too. Default: none. Since 0.1.
+    /// Peer addresses (host:port) of the cluster's nodes. A new node joins through them, and an existing one also uses them to
+    /// find its peers. Default: none. Since 0.1.
     pub join: Vec<String>,
-    /// This node's name, for people. Default: the host's. Since 0.1.
+    /// This node's display name. Default: the host name. Since 0.1.
     pub name: Option<String>,
-    /// What fails together with this node: replicas are kept in different zones. Default: empty. Since 0.1.
+    /// This node's failure domain. Replicas are kept in different zones. Default: empty. Since 0.1.
     pub zone: String,
-    /// Whether shards are spread again by themselves when a node has joined. Default: true. Since 0.1.
+    /// Whether to rebalance shards automatically when a node joins. Default: true. Since 0.1.
     pub rebalance: bool,
-    /// Seconds after which a node that nobody reaches is replaced by the others; 0: never by itself. Default: 300.
-    /// Since 0.1.
+    /// Seconds after which an unreachable node is replaced automatically; 0 means never. Default: 300. Since 0.1.
     pub replace_after_seconds: u64,
     /// If the cluster has removed this node, set its data aside and join under a new ID. Default: false.
     pub rejoin: bool,
@@ -157,7 +151,6 @@ pub struct Cluster {
     pub removed_exit_code: u8,
 }
 
-/// Limits.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Limits {
@@ -165,45 +158,45 @@ pub struct Limits {
     pub disk_free_min: u64,
     /// The node exits when one write to its disk has been running for this many seconds; 0 means never. Default: 60.
     pub disk_stall_seconds: u64,
-    /// Seconds for which a repeated signal is recognised; customers of whom nothing has been active for as long leave
-    /// memory. Default: 7 days. Since 0.1.
+    /// The deduplication window, in seconds. Customers who are inactive for this long are evicted from memory. Default: 7 days.
+    /// Since 0.1.
     pub dedup_seconds: u64,
-    /// Bytes on disk that the index of receipts may take; beyond, its oldest day is dropped, which is reported as an
-    /// error. Default: 8 GiB. Since 0.1.
+    /// The maximum size of the receipt index on disk. Beyond it, the oldest day is dropped and an error is reported. Default: 8
+    /// GiB. Since 0.1.
     pub dedup_bytes: u64,
     /// Milliseconds for which a hook searches for the customers of opt-outs before it asks the sender to retry. Default:
     /// 3,000, because some senders give up after five seconds.
     pub hook_search_ms: u32,
 }
 
-/// Checkpoints.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Checkpoint {
     /// Seconds between checkpoints of a shard that changes. Default: 60. Since 0.1.
     pub every_seconds: u64,
-    /// Bytes of log of a shard after which it is checkpointed. Default: 64 MiB. Since 0.1.
+    /// A shard is checkpointed after this many bytes of log. Default: 64 MiB. Since 0.1.
     pub log_bytes: u64,
-    /// Bytes of waiting history of a shard after which it is checkpointed. Default: 32 MiB. Since 0.1.
+    /// A shard is checkpointed after this many bytes of buffered history. Default: 32 MiB. Since 0.1.
     pub waiting_bytes: u64,
 }
 
-/// What takes e-mail; without it, journeys skip theirs. Every node sends that of the customers whom it owns: configure all alike.
+/// The email relay. Without one, journeys skip their emails. Each node sends for the customers that it owns, so configure all
+/// nodes alike.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct Email {
     /// `smtp://HOST:PORT`, or `smtps://HOST:PORT` for TLS from the start. `smtp` uses TLS where the relay offers it, always with
     /// `?tls=required`, never with `?tls=none`. Default: none. Since 0.1.
     pub relay: Option<String>,
-    /// Whom messages come from: `Shop <shop@example.org>`. Since 0.1.
+    /// The sender, such as `Shop <shop@example.org>`. Since 0.1.
     pub from: String,
     /// The name to log in with. Default: none. Since 0.1.
     pub user: Option<String>,
     /// The environment variable that holds the password. Since 0.1.
     pub password_env: Option<String>,
-    /// Or the file; read again when it changes. Since 0.1.
+    /// A file that holds the password instead. It is reloaded when it changes. Since 0.1.
     pub password_file: Option<PathBuf>,
-    /// Messages a second of this node. Default: as many as there are. Since 0.1.
+    /// The maximum number of messages per second from this node. Default: unlimited. Since 0.1.
     pub rate: Option<f64>,
     /// The host name that this node greets the relay with. Default: the machine's host name. Since 0.2.
     pub hello: Option<String>,
@@ -211,7 +204,7 @@ pub struct Email {
     pub connections: Option<NonZeroU32>,
     /// The longest wait for a reply from the relay. Default: 600. Since 0.2.
     pub timeout_seconds: Option<NonZeroU32>,
-    /// Whether it is learnt who opens e-mails and follows their links; needs `listen.public_url`. Default: false. Since 0.1.
+    /// Whether to track opens and clicks; needs `listen.public_url`. Default: false. Since 0.1.
     pub tracking: bool,
     /// Without a relay, collect mail in an inbox instead of skipping it. Set by `dev` and `demo`.
     #[serde(skip)]
@@ -335,7 +328,7 @@ impl Config {
         self.listen.public_url.is_some() || self.email.local_tracking
     }
 
-    /// Reads everything and checks it.
+    /// Loads and validates the configuration.
     ///
     /// # Errors
     /// A text that names the key, what was found, and where.
@@ -384,7 +377,7 @@ impl Config {
         if let Some(address) = flags.peer {
             config.listen.peer = address;
         } else if flags.listen.is_some_and(|address| address.port() == 0) {
-            // without a fixed port there, none is wanted here either
+            // If the gRPC port is chosen automatically, so is the peer port.
             config.listen.peer.set_port(0);
         }
         if let Some(shards) = flags.shards {
@@ -394,7 +387,7 @@ impl Config {
         Ok(config)
     }
 
-    /// Makes it that of `dev` or `demo`, which begin a cluster at once.
+    /// Applies the settings of `dev` and `demo`, which create a cluster immediately.
     pub fn for_trying(&mut self) {
         (self.cluster.bootstrap, self.is_trial) = (true, true);
         self.email.inbox = true;
@@ -411,7 +404,7 @@ impl Config {
         self.listen.peer.port() != 0 && !self.is_trial
     }
 
-    /// Whether it makes sense as a whole.
+    /// Checks that the settings are valid and consistent.
     ///
     /// # Errors
     /// As [`Config::load`].

@@ -18,7 +18,7 @@ use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 use tonic::{Code, Status};
 
-/// What a restored cluster answers to signals and commands until it begins.
+/// The reply to signals and commands while a restored cluster is suspended.
 pub const SUSPENDED: Reply = Reply::Overloaded {
     cause: "suspended",
     retry_after: std::time::Duration::from_secs(1),
@@ -30,7 +30,6 @@ pub struct ApiContext {
     pub shards: Arc<Shards>,
     /// Which node owns which shard.
     pub topology: Arc<Topology>,
-    /// The catalog.
     pub catalog: Arc<Catalog>,
     /// This node as a member of its cluster.
     pub membership: Arc<ClusterContext>,
@@ -131,8 +130,8 @@ impl ApiContext {
         self.shards.local(self.shards.of(hash))
     }
 
-    /// Sends a signal to its customer, wherever that one is decided; one that another node handed over, only here.
-    /// Refused ones come back with their answer.
+    /// Routes a signal to its customer's owner. A forwarded signal is only delivered locally. A refused signal is returned with
+    /// its reply.
     pub fn submit(
         &self,
         customer: CustomerKey,
@@ -191,7 +190,7 @@ impl ApiContext {
         answered(submitted, rx, call).await
     }
 
-    /// Asks a customer of a shard that this node owns, and waits for the answer.
+    /// Sends an input to a customer on a shard that this node owns, and waits for the reply.
     pub async fn ask_here(&self, customer: CustomerKey, input: Input, call: &CallContext) -> Reply {
         if self.topology.is_suspended() {
             return SUSPENDED;

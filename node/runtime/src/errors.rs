@@ -14,22 +14,22 @@ use tonic_types::{ErrorDetails, StatusExt};
 const DOMAIN: &str = "sojourn";
 const CREDENTIAL: &str = "credential";
 
-/// The reason of what was not done because another node owns the shard, or none.
+/// The error reason when a request was not processed because this node does not own the shard.
 pub const NOT_OWNER: &str = "not_owner";
-/// When that is worth another try.
+/// The suggested retry delay for that error.
 const NOT_OWNER_RETRY: Duration = Duration::from_millis(100);
 
-/// Bytes that the trailers of an error may take. grpc-java and gRPC's core, with all that is built on it (Python, Ruby, PHP),
-/// take 8,192 of all headers together by default, and each counts 32 more than its name and value: the rest is for the others.
+/// The maximum size of an error's trailers. By default, grpc-java and gRPC core (Python, Ruby, PHP) accept 8,192 bytes of
+/// headers, counting 32 extra for each. The remainder is left for other headers.
 const TRAILER_BYTES: usize = 7 << 10;
-/// Bytes of the text about fields that are wrong, as it is sent: it travels twice, the second time in the details.
+/// The maximum encoded size of a message about invalid fields. It is sent twice, because the details repeat it.
 const TEXT_BYTES: usize = 1_536;
-/// Bytes of the fields and what is wrong with them in the details.
+/// The maximum size of the field violations in an error's details.
 const VIOLATION_BYTES: usize = 2_800;
-/// Bytes of one text of ours in an error.
+/// The maximum size of one text in an error.
 const LONGEST: usize = 1 << 10;
 
-/// Fields that are wrong: as many as there is room for, and how many more there are.
+/// Reports as many invalid fields as fit, and the number left out.
 pub fn invalid(violations: &[Violation]) -> Status {
     let mut details = ErrorDetails::new();
     let mut text = String::new();
@@ -37,7 +37,7 @@ pub fn invalid(violations: &[Violation]) -> Status {
     for (i, v) in violations.iter().enumerate() {
         let field = short(&v.field, LONGEST / 4);
         let description = short(&v.description, LONGEST);
-        // around each of them there are a few more
+        // Allow for each violation's encoding overhead.
         bytes += field.len() + description.len() + 12;
         if i > 0 && bytes > VIOLATION_BYTES {
             let more = format!("and {} more", violations.len() - i);
@@ -56,7 +56,7 @@ pub fn invalid(violations: &[Violation]) -> Status {
     status(Code::InvalidArgument, &text, details)
 }
 
-/// A status that fits into the trailers, whatever its text: where that is too long, its end is cut.
+/// Builds a status, truncating its message to fit in the trailers.
 fn status(code: Code, text: &str, details: ErrorDetails) -> Status {
     let mut most = 2 * LONGEST;
     loop {
@@ -68,7 +68,7 @@ fn status(code: Code, text: &str, details: ErrorDetails) -> Status {
     }
 }
 
-/// What the text and the details of a status take in the trailers; the details are in base64.
+/// The size of a status in the trailers, where its details are base64-encoded.
 fn trailer_bytes(status: &Status) -> usize {
     encoded(status.message()) + status.details().len().div_ceil(3) * 4
 }
@@ -87,7 +87,7 @@ fn short(text: &str, most: usize) -> String {
     format!("{}…", &text[..end.unwrap_or(0)])
 }
 
-/// One field that is wrong.
+/// Reports one invalid field.
 pub fn invalid_field(field: &str, description: impl Into<String>) -> Status {
     invalid(&[Violation {
         field: field.into(),
@@ -95,7 +95,7 @@ pub fn invalid_field(field: &str, description: impl Into<String>) -> Status {
     }])
 }
 
-/// An error with a word for programs.
+/// An error with a machine-readable reason.
 pub fn with_reason(code: Code, reason: &str, text: impl Into<String>) -> Status {
     let details = ErrorDetails::with_error_info(reason, DOMAIN, HashMap::new());
     status(code, &text.into(), details)
@@ -123,7 +123,7 @@ pub fn unknown_name(field: &str, text: &str) -> Status {
     status(Code::NotFound, text, details)
 }
 
-/// Too much is under way, or something is short.
+/// Reports overload or an exhausted resource.
 pub fn overloaded(cause: &str, retry_after: Duration) -> Status {
     let mut details = ErrorDetails::with_error_info(cause, DOMAIN, HashMap::new());
     details.set_retry_info(Some(retry_after));
@@ -143,20 +143,20 @@ pub fn overloaded(cause: &str, retry_after: Duration) -> Status {
     status(Code::ResourceExhausted, &text, details)
 }
 
-/// Where a shard, or the catalog, is decided, as far as this node knows.
+/// The owner of a shard or the catalog, as far as this node knows.
 #[derive(Clone, Debug, Default)]
 pub struct Moved {
     /// The shard; `None`: the catalog.
     pub shard: Option<u16>,
     /// Its owner.
     pub owner: Option<NodeId>,
-    /// Where clients reach that one.
+    /// The owner's address for clients.
     pub address: Option<String>,
     /// The voters that cannot be reached.
     pub away: Vec<NodeId>,
 }
 
-/// Nothing was done: this node is not the owner. Says who is, when that is known.
+/// Reports that nothing was done because this node is not the owner, and names the owner if it is known.
 pub fn not_owner(moved: &Moved) -> Status {
     let what = moved
         .shard
@@ -194,11 +194,11 @@ pub fn not_owner(moved: &Moved) -> Status {
     status(Code::Unavailable, &text, details)
 }
 
-/// The status of a change that the catalog did not take, or perhaps did.
+/// The status of a catalog change that failed or has an unknown outcome.
 pub fn not_changed(error: ChangeError) -> Status {
     match error {
         ChangeError::Refused(why) => with_reason(Code::FailedPrecondition, "refused", why),
-        // nothing is wrong with what was asked: the caller tries again
+        // The request is valid, so the caller should retry.
         ChangeError::Busy => with_reason(Code::Unavailable, "busy", ChangeError::Busy.to_string()),
         ChangeError::NotOwner(why) => with_reason(Code::Unavailable, NOT_OWNER, why),
         ChangeError::Unknown(why) => with_reason(Code::DeadlineExceeded, "unknown_outcome", why),
@@ -210,13 +210,13 @@ pub fn is_not_owner(status: &Status) -> bool {
     status.code() == Code::Unavailable && reason(status).as_deref() == Some(NOT_OWNER)
 }
 
-/// The word for programs in an error of ours.
+/// An error's machine-readable reason.
 pub fn reason(status: &Status) -> Option<String> {
     let info = status.get_details_error_info();
     info.filter(|i| i.domain == DOMAIN).map(|i| i.reason)
 }
 
-/// It may or may not have been done.
+/// Reports that a request may or may not have taken effect.
 pub fn unknown(why: &str) -> Status {
     with_reason(
         Code::DeadlineExceeded,
@@ -225,7 +225,7 @@ pub fn unknown(why: &str) -> Status {
     )
 }
 
-/// The error of one of several, as the error of one.
+/// Converts a batch item's error to a gRPC status.
 fn status_of_item(error: v1::ItemError) -> Status {
     let mut details = ErrorDetails::new();
     if error.violations.is_empty() {
@@ -260,7 +260,7 @@ pub fn status_of(reply: Reply) -> Status {
     }
 }
 
-/// The same for one of several.
+/// Converts a reply to a batch item's result.
 pub fn item_of(reply: Reply) -> v1::ItemResult {
     use v1::item_result::Result as Item;
     let result = match reply {
@@ -274,7 +274,7 @@ pub fn item_of(reply: Reply) -> v1::ItemResult {
     }
 }
 
-/// A status as the error of one of several.
+/// Converts a gRPC status to a batch item's error.
 pub fn item_error(status: &Status) -> v1::ItemError {
     let details = status.get_error_details();
     let retry = details.retry_info().and_then(|r| r.retry_delay);

@@ -10,16 +10,15 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// There once the node's log holds something.
+/// A marker file that exists once the node's log has entries.
 const LOG_BEGUN: &str = "log-begun";
 
 /// An open data folder; no other process can open it meanwhile.
 pub struct Folder {
-    /// Where it is.
     pub dir: PathBuf,
     /// The cluster that its data belongs to.
     pub cluster: String,
-    /// This node's id, never used again once lost.
+    /// This node's ID, which is never reused.
     pub node: u64,
     /// The highest feature level whose data it may hold.
     pub level: Arc<FolderLevel>,
@@ -34,7 +33,7 @@ pub struct FolderError {
     why: String,
     /// Another process has it open.
     pub locked: bool,
-    /// What it holds cannot be used, or using it is not safe.
+    /// Its contents are unusable or unsafe to use.
     pub data: bool,
 }
 
@@ -69,12 +68,11 @@ pub struct NewFolder {
 }
 
 impl NewFolder {
-    /// Where it is.
     pub fn dir(&self) -> &Path {
         &self.dir
     }
 
-    /// 16 random bytes by which a request to join is known when it is repeated, also after a crash.
+    /// 16 random bytes that make a join request idempotent, even across a crash.
     ///
     /// # Errors
     /// They cannot be written or read.
@@ -116,7 +114,7 @@ impl NewFolder {
         let cluster = cluster.unwrap_or_else(uuid);
         write_durably(&dir, "cluster-id", &cluster).map_err(writing)?;
         write_durably(&dir, "node-id", &node.to_string()).map_err(writing)?;
-        // last: a folder with it is whole
+        // Written last, because it marks the folder as complete.
         let level = FolderLevel::create(&dir, level).map_err(writing)?;
         Ok(Folder {
             dir,
@@ -138,8 +136,8 @@ fn fail(dir: &Path, why: String) -> FolderError {
 }
 
 impl Folder {
-    /// Whether this node has had a log. Without it, its votes and what it acknowledged are lost: under the same id it
-    /// could vote twice, and node 1 would begin its cluster once more.
+    /// Whether this node has ever had a log. Losing it loses the node's votes and acknowledgements: under the same ID, it could
+    /// vote twice, and node 1 would create its cluster again.
     pub fn had_log(&self) -> bool {
         self.dir.join(LOG_BEGUN).exists()
     }
@@ -161,12 +159,12 @@ impl Folder {
         written.map_err(|e| self.not_written(&e))
     }
 
-    /// What it means that a file of it could not be written.
+    /// Explains a failure to write one of the folder's files.
     pub(crate) fn not_written(&self, error: &std::io::Error) -> FolderError {
         fail(&self.dir, cannot_write(error))
     }
 
-    /// Opens a data folder, made if there is none.
+    /// Opens a data folder, creating it if necessary.
     ///
     /// # Errors
     /// When it belongs to another node, is in use, of another format, or cannot be written.
@@ -242,7 +240,7 @@ impl Folder {
     }
 }
 
-/// One of the folder's small files, without the white space around it. At most 1 KiB is shown of what was found.
+/// Reads a small file, and returns at most its first 1 KiB, trimmed.
 fn read_text(path: &Path) -> Result<String, String> {
     let name = path.file_name().unwrap_or_default().display();
     let bytes = fs::read(path)
@@ -271,15 +269,15 @@ pub(crate) fn write_durably(dir: &Path, name: &str, text: &str) -> std::io::Resu
     File::open(dir)?.sync_all()
 }
 
-/// A new id of a cluster.
+/// Generates a cluster ID.
 pub fn uuid() -> String {
-    // made once, when a folder is made: no world has to make the same one again
+    // This runs only when a folder is created, so simulations need not reproduce it.
     #[allow(clippy::disallowed_methods)]
     let id = rand::random::<u128>();
     format!("{id:032x}")
 }
 
-/// Copies a folder with all that is in it.
+/// Copies a folder recursively.
 pub fn copy_durably(from: &Path, to: &Path) -> std::io::Result<()> {
     if fs::metadata(from)?.is_dir() {
         fs::create_dir_all(to)?;

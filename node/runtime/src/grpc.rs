@@ -44,7 +44,7 @@ async fn serve(
     closing: CancellationToken,
 ) -> Result<(), Box<dyn std::error::Error + Send + Sync>> {
     let (health, health_service) = tonic_health::server::health_reporter();
-    // before the first call can ask
+    // Set the status before the first request can arrive.
     report(&health, serving(api)).await;
     let served = tonic::transport::Server::builder()
         .accept_http1(true)
@@ -82,7 +82,7 @@ async fn report(health: &HealthReporter, status: ServingStatus) {
     }
 }
 
-/// Never ends.
+/// Keeps the health status in step with readiness. Never returns.
 async fn follow_readiness(api: &ApiContext, health: &HealthReporter) {
     let mut reported = None;
     loop {

@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often the log is brought up to date; what passes sooner leaves no line.
+/// How often problems are checked for logging. Briefer ones are not logged.
 const LOG_EVERY: Duration = Duration::from_secs(5);
 
 /// Lists a feature's notices. This runs for every status request and scrape, so it must be cheap.
@@ -43,7 +43,7 @@ pub fn status(membership: &ClusterContext) -> v1::ClusterStatus {
     status
 }
 
-/// Logs problems that last, and their end; never ends.
+/// Logs persistent problems and their resolution. Never returns.
 pub async fn log_changes(membership: Arc<ClusterContext>) {
     let (mut before, mut logged) = (Vec::new(), BTreeSet::new());
     loop {

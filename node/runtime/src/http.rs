@@ -97,7 +97,7 @@ async fn require_credentials(request: Request, next: Next) -> Response {
     next.run(request).await
 }
 
-/// A state as a probe reads it.
+/// Converts a readiness result to a probe response.
 fn probe(state: Result<String, String>) -> (StatusCode, String) {
     match state {
         Ok(more) => (StatusCode::OK, format!("ready\n{more}")),

@@ -17,10 +17,10 @@ use sojourn_proto::cluster::Introduction;
 use std::time::Duration;
 use tonic::Status;
 
-/// How long a process may take to say who it is.
+/// The timeout for an introduction.
 const ANSWER_WITHIN: Duration = Duration::from_millis(1_500);
 
-/// Asks who is at the other end, without saying who asks.
+/// Asks a peer for its identity, without revealing ours.
 async fn who_is(channel: &dyn Connection) -> Result<Introduction, Status> {
     introduce(channel, Introduction::default(), ANSWER_WITHIN).await
 }

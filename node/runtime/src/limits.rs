@@ -3,13 +3,13 @@
 pub use sojourn_engine::limits::*;
 pub use sojourn_proto::list_limits::BATCH_SIGNALS;
 
-/// Signals that came in at this node and wait for the owner of their shard, or for its answer from another node.
+/// The maximum number of signals on this node that await an owner, or a remote owner's response.
 pub const IN_FLIGHT_HOP: usize = 4_096;
-/// Bytes of them.
+/// The maximum total size of those signals.
 pub const HOP_BYTES: usize = 64 << 20;
-/// Bytes of one message that are decoded at all; our own limits answer below that.
+/// The decoding limit for a message. The limits of individual RPCs are lower.
 pub const MESSAGE_BYTES: usize = 16 << 20;
-/// Bytes of one answer of another node that are decoded at all: a full page of the largest executions.
+/// The decoding limit for another node's response. It fits a full page of the largest executions.
 pub const ANSWER_BYTES: usize = sojourn_proto::rpc::RESPONSE_BYTES;
 /// The size limit for a request that carries no user content.
 pub const SMALL_MESSAGE_BYTES: usize = 4 << 20;
@@ -17,12 +17,11 @@ pub const SMALL_MESSAGE_BYTES: usize = 4 << 20;
 pub const BATCH_BYTES: usize = 4 << 20;
 /// Watches at once in one node.
 pub const WATCHES: usize = 256;
-/// Executions in a page when none is asked for.
+/// The default page size.
 pub const PAGE: usize = 100;
-/// Executions in a page at most.
+/// The maximum page size.
 pub const PAGE_MAX: usize = 1_000;
-/// Bytes of a page, whatever its number of items: clients in other languages take messages of 4 MiB by default. One item may
-/// be larger alone.
+/// The maximum bytes in a page, since gRPC clients accept 4 MiB by default. A single item may exceed it.
 pub const PAGE_BYTES: usize = 3 << 20;
 /// People and service accounts in the cluster.
 pub const PRINCIPALS: usize = 10_000;
@@ -30,7 +29,7 @@ pub const PRINCIPALS: usize = 10_000;
 pub const CREDENTIALS: usize = 20_000;
 /// Bytes of a draft with its tests, and of the tests of a version.
 pub const DRAFT_BYTES: usize = 1 << 20;
-/// Types with a title in a workspace: as many as a shard tells apart in paths.
+/// The maximum number of titles in a workspace, which equals the number of types that a shard's traces can distinguish.
 pub const TITLES: usize = 4_096;
 /// Bytes of a title.
 pub const TITLE_BYTES: usize = 400;

@@ -15,12 +15,12 @@ use tokio::time::Instant;
 
 /// The timeout for one round of requests, after which a shard may have a new owner.
 const ROUND: Duration = Duration::from_millis(500);
-/// How much longer an answer of another node may take.
+/// The extra time allowed for another node's response to arrive.
 const LATE: Duration = Duration::from_millis(100);
-/// Between two rounds that were answered at once.
+/// The pause after a round that returned immediately.
 const AGAIN: Duration = Duration::from_millis(20);
 
-/// Waits until every shard decides with a position of the catalog; names those that do not by then, and why.
+/// Waits until every shard uses this catalog position. Returns those that still lag at `until`, with the reasons.
 pub async fn lagging(api: &ApiContext, position: u64, until: Instant) -> Vec<v1::ShardLag> {
     // No shard will ever receive a rehearsed change.
     if rehearsal::is_active() {

@@ -39,37 +39,35 @@ use topology::Topology;
 
 /// What the parts of this module share.
 pub struct ClusterContext {
-    /// This node.
     pub me: NodeId,
-    /// The cluster.
+    /// The cluster's ID.
     pub cluster: String,
-    /// Where the groups are.
+    /// Runs this node's Raft groups.
     pub host: Arc<Host>,
     /// The connections to the other nodes.
     pub transport: Arc<PeerTransport>,
-    /// The catalog.
     pub catalog: Arc<Catalog>,
     /// The replicas of this node.
     pub shards: Arc<Shards>,
-    /// Who owns what.
+    /// Tracks each shard's owner.
     pub topology: Arc<Topology>,
-    /// The node stops: it takes nothing new.
+    /// Cancelled when the node starts to shut down.
     pub stopping: CancellationToken,
     /// What a clean stop waits for.
     pub handover: handover::Handover,
-    /// Whether this node may own anything now: not while its clock cannot be trusted.
+    /// False while this node's clock cannot be trusted.
     pub may_own: watch::Receiver<bool>,
     /// Where its actions go, which its status reports on.
     pub actions: Arc<ActionContext>,
     /// The certificates and counters of its client ports.
     pub listeners: Arc<crate::listeners::Listeners>,
-    /// The room on its disk.
+    /// Monitors free disk space.
     pub disk: disk::Disk,
     /// How many times it has verified all of its history files.
     pub history_checks: AtomicU64,
-    /// Which processes are the other nodes, and where.
+    /// Finds the other nodes and verifies their identities.
     pub search: Arc<crate::identity::search::Search>,
-    /// Why the last planned backup of this node failed.
+    /// Why this node's last scheduled backup failed.
     pub backup_failure: parking_lot::Mutex<Option<String>>,
     /// The limits that its features have registered for monitoring.
     pub capacities: parking_lot::RwLock<Vec<crate::health::capacity::Capacity>>,
@@ -104,8 +102,7 @@ impl ClusterContext {
         }
     }
 
-    /// Tells of what changes on this node itself beside its shards, until it stops: who owns the catalog, and whether this
-    /// node may own anything.
+    /// Publishes changes to the catalog's owner and to this node's eligibility to own groups, until the node stops.
     pub async fn tell_own_changes(self: Arc<ClusterContext>) {
         let (mut role, mut may_own) = (self.catalog.group().role(), self.may_own.clone());
         let mut fitness = self.host.fitness();

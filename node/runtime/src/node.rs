@@ -34,7 +34,6 @@ pub struct Node {
     pub public: Option<SocketAddr>,
     /// Where other nodes reach it.
     pub peer: SocketAddr,
-    /// Its id.
     pub id: NodeId,
     /// The id of its cluster.
     pub cluster: String,
@@ -51,7 +50,7 @@ pub struct Node {
     flushes: Vec<Flush>,
     supervisor: ActorCell,
     failed: watch::Receiver<Option<Failure>>,
-    /// Why the cluster does not want this node, once it is known.
+    /// Why the cluster has rejected this node, if it has.
     unwanted: watch::Receiver<Option<String>>,
     history: Arc<Store>,
     /// How long the ports stay open after the node starts to fail its readiness check.
@@ -60,11 +59,11 @@ pub struct Node {
     _folder: Folder,
 }
 
-/// How long handing over what this node owns may take when it stops.
+/// The timeout for transferring this node's groups during shutdown.
 const LEAVE_WITHIN: Duration = Duration::from_secs(10);
 /// How long the requests in flight have to finish.
 const DRAIN_WITHIN: Duration = Duration::from_secs(5);
-/// How long the last answers have to leave.
+/// The time allowed for flushing the last responses.
 const LAST_ANSWERS: Duration = Duration::from_secs(1);
 /// How long clients have to learn that their connections take no more calls.
 const GO_AWAY_WITHIN: Duration = Duration::from_millis(250);
@@ -72,7 +71,7 @@ const GO_AWAY_WITHIN: Duration = Duration::from_millis(250);
 const LAST_AUDIT_ROWS: Duration = Duration::from_secs(2);
 /// How long each feature's last write may take. It runs during the last checkpoints.
 const LAST_FLUSH: Duration = Duration::from_secs(10);
-/// How long a node that stops waits for its last checkpoints; all of them together.
+/// The total time allowed for the final checkpoints during shutdown.
 const LAST_CHECKPOINTS: Duration = Duration::from_secs(60);
 
 /// Creates a simulated environment, in which tests can inject faults.
@@ -128,13 +127,13 @@ impl Node {
         &self.api.shards
     }
 
-    /// Waits until all clients have their answers and have gone, at most so long.
+    /// Waits up to `within` for all clients to get their responses and disconnect.
     async fn connections_closed(&mut self, within: Duration) {
         let closed = async { while self.listeners.join_next().await.is_some() {} };
         let _ = tokio::time::timeout(within, closed).await;
     }
 
-    /// What opening the data folder brought to light.
+    /// The findings from opening the data folder.
     pub fn opened(&self) -> &OpenReport {
         self.host.report()
     }
@@ -153,7 +152,7 @@ impl Node {
 
     async fn shut_down(mut self) {
         self.membership.stopping.cancel();
-        // the others hear of it, and take over before the listeners close
+        // Notify the peers, so that they take over before the listeners close.
         self.membership.topology.own_changed();
         let leaving = async {
             let holds = Box::pin(handover::settle_for_stop(&self.membership)).await;
@@ -167,12 +166,12 @@ impl Node {
                 "some groups could not be handed over; the other nodes will elect new owners"
             );
         }
-        // A client whose stream ends opens the next at once: by then it must know that this connection takes no more.
+        // A client reopens an ended stream immediately, so it must first learn that this connection is closing.
         self.unlisten.cancel();
         self.connections_closed(GO_AWAY_WITHIN).await;
         self.closing.cancel();
 
-        // what is in flight is answered by its own deadline
+        // Requests in flight end by their own deadlines.
         let deadline = tokio::time::Instant::now() + DRAIN_WITHIN;
         for shard in self.api.shards.all() {
             let in_flight = shard.customers.in_flight();
@@ -184,7 +183,7 @@ impl Node {
                 }
             }
         }
-        // so is what was handed to other nodes
+        // So do the signals that were forwarded to other nodes.
         while self.api.queue.count() > 0 {
             let freed = self.api.queue.freed();
             if self.api.queue.count() == 0
@@ -210,7 +209,7 @@ impl Node {
             .iter()
             .map(|s| s.group.checkpoint_now())
             .collect();
-        // A group that takes a snapshot over onto a disk without room has none to make until it is closed.
+        // A group that is installing a snapshot on a full disk cannot checkpoint until it is closed, so limit the wait.
         let deadline = tokio::time::Instant::now() + LAST_CHECKPOINTS;
         for (name, flush) in &self.flushes {
             if tokio::time::timeout(LAST_FLUSH, flush()).await.is_err() {

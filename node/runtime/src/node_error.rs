@@ -18,16 +18,14 @@ pub enum NodeError {
     /// History.
     #[error(transparent)]
     History(#[from] sojourn_engine::history::Damaged),
-    /// An address.
+    /// A listening address could not be bound.
     #[error(
         "cannot listen on {address} ({what}): {why}; choose another with --{what} ADDRESS:PORT"
     )]
     Listen {
-        /// Which.
         address: SocketAddr,
-        /// Its flag.
+        /// The flag that sets the address.
         what: &'static str,
-        /// Why not.
         why: std::io::Error,
     },
     /// A write or a sync failed while running.
@@ -39,16 +37,15 @@ pub enum NodeError {
     /// The cluster has removed this node.
     #[error("{0}")]
     Removed(String),
-    /// The configuration does not say what to do.
+    /// The configuration is incomplete or invalid.
     #[error("{0}")]
     Usage(String),
-    /// Something else.
     #[error("{0}")]
     Other(String),
 }
 
 impl NodeError {
-    /// Something else, with all its causes: many errors name only the last thing that went wrong.
+    /// Wraps any other error together with its causes, which many messages omit.
     pub fn other(error: &dyn std::error::Error) -> NodeError {
         NodeError::Other(chain(error))
     }

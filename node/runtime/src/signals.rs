@@ -142,7 +142,7 @@ pub fn admit_one(
     }
 }
 
-/// The result of one signal of several that was rejected.
+/// The result of a rejected signal in a batch or stream.
 pub fn refused(status: &Status) -> v1::ItemResult {
     v1::ItemResult {
         result: Some(v1::item_result::Result::Error(item_error(status))),

@@ -205,7 +205,7 @@ pub async fn restore(args: RestoreArgs, json: bool) -> ServerExit {
     )
 }
 
-/// For people, and for programs.
+/// A command's output, as text and as JSON.
 type Report = Result<(String, Value), BackupError>;
 
 fn report(report: Report, json: bool) -> ServerExit {

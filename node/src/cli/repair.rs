@@ -17,7 +17,7 @@ use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use stores::{Checkpoints, History};
 
-/// What was found. The form of `--json`: added to, never edited.
+/// The findings, which are also the `--json` output. Add fields but never change them.
 #[derive(Debug, Serialize)]
 struct Findings {
     folder: PathBuf,
@@ -63,7 +63,7 @@ struct Loss {
     group: String,
     /// The last entry that is kept, in the log or in a checkpoint.
     kept_to: Option<u64>,
-    /// The last entry that was found behind the damage.
+    /// The last entry found after the damage.
     lost_to: u64,
 }
 
@@ -126,7 +126,7 @@ impl Findings {
     }
 }
 
-/// Looks at everything and changes nothing, except that a lock is taken meanwhile.
+/// Locks and inspects the data directory, without changing it.
 fn look(dir: &Path) -> Result<(Folder, Findings), NodeError> {
     if !dir.join("FORMAT").exists() {
         return Err(NodeError::Other(format!(
@@ -143,7 +143,7 @@ fn look(dir: &Path) -> Result<(Folder, Findings), NodeError> {
     let report = repair::inspect(dir).map_err(NodeError::Open)?;
     let mut checkpoints = stores::checkpoints(dir);
     let mut history = stores::history(dir);
-    // a copy that is behind what was checkpointed has lost something, even if all of it can be read
+    // History that ends before the checkpoint has lost entries, even if it is readable.
     for (group, covered) in &checkpoints.covered {
         let Some(shard) = stores::shard_of(*group) else {
             continue;
@@ -190,7 +190,7 @@ fn log(report: &Report, covered: &BTreeMap<u64, u64>) -> Log {
     });
     let losses = report.losses.iter().map(|loss| Loss {
         group: loss.group.to_string(),
-        // what a checkpoint covers is not needed from the log
+        // Entries that a checkpoint covers are not needed.
         kept_to: loss.kept_to.max(covered.get(&loss.group.0).copied()),
         lost_to: loss.lost_to,
     });
@@ -245,7 +245,7 @@ fn apply(folder: &Folder, findings: &mut Findings) -> Result<(), NodeError> {
 fn free_name(path: &Path) -> PathBuf {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
     let named = |n: u32| path.with_file_name(format!("{name}.damaged-{n}"));
-    // there are more numbers than files in any folder
+    // The range is unbounded, so a free name always exists.
     (1..)
         .map(named)
         .find(|to| !to.exists())
@@ -257,7 +257,6 @@ fn shown(paths: &[PathBuf]) -> String {
     shown.join(", ")
 }
 
-/// The findings for people.
 fn text(found: &Findings) -> String {
     let mut out = String::new();
     // writing into a String cannot fail

@@ -70,7 +70,7 @@ pub async fn serve(args: ServeArgs) -> ServerExit {
         Ok(node) => node,
         Err(exit) => return exit,
     };
-    // scripts read the next two lines; this one has the time
+    // Scripts parse the next two lines, so the timestamp goes in this one.
     tracing::info!(
         node = node.id,
         version = env!("CARGO_PKG_VERSION"),
@@ -213,11 +213,9 @@ fn suggest_next_steps(command: &str, journey: &Path) {
     );
 }
 
-/// One node in this process, or several of their own.
+/// One node in this process, or several in child processes.
 pub(super) enum Local {
-    /// One.
     One(Box<Node>),
-    /// Several.
     Several(Several),
 }
 
@@ -266,7 +264,6 @@ impl Local {
             .then(|| format!("http://{}/", self.http()))
     }
 
-    /// Stops it.
     pub(super) async fn stop(self) {
         match self {
             Local::One(node) => node.stop().await,
@@ -291,7 +288,7 @@ impl Local {
 /// Waits until the standard input has ended.
 async fn end_of_stdin() {
     let (end, ended) = tokio::sync::oneshot::channel();
-    // a thread that is never joined: it may read forever
+    // The thread is detached, because the read may block forever.
     std::thread::spawn(move || {
         let _ = std::io::copy(&mut std::io::stdin().lock(), &mut std::io::sink());
         let _ = end.send(());
@@ -346,7 +343,7 @@ pub(super) async fn client(server: &str) -> Result<Client, String> {
 async fn start(config: &Config, stop: &StopSignal) -> Result<Node, ServerExit> {
     let started = tokio::select! {
         started = Node::start(config) => started,
-        // nothing was acknowledged, and what is half made is made again
+        // Stopping here is safe: nothing has been acknowledged, and the next start redoes any partial work.
         () = stop.asked() => {
             eprintln!("stopped during startup");
             return Err(ServerExit::Done);
@@ -399,14 +396,14 @@ async fn until_stopped(
     ServerExit::Done
 }
 
-/// This program as it was called, for commands that are to be typed in another terminal of the same folder.
+/// The name by which this program was invoked, for commands that the user runs from the same directory.
 pub(super) fn program() -> String {
     std::env::args()
         .next()
         .unwrap_or_else(|| "sojourn".to_owned())
 }
 
-/// Data, to the standard output; a reader that has gone is no error.
+/// Prints to stdout, ignoring a closed pipe.
 pub(super) fn say(text: &str) {
     use std::io::Write;
     let _ = writeln!(std::io::stdout(), "{text}");

@@ -14,11 +14,11 @@ use tokio::process::{Child, ChildStdin, Command};
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
-/// Between the ports of one node and those of the next.
+/// The offset between the ports of consecutive nodes.
 const PORTS: u16 = 10;
-/// How long all of them may take to start and to share the shards.
+/// The timeout for all nodes to start and balance their shards.
 const START_WITHIN: Duration = Duration::from_secs(120);
-/// The pause before it is looked again whether they have.
+/// The polling interval during startup.
 const LOOK: Duration = Duration::from_millis(200);
 /// How long a node may take to stop; then it is killed.
 const STOP_WITHIN: Duration = Duration::from_secs(30);
@@ -41,7 +41,7 @@ pub struct Addresses {
 }
 
 impl Addresses {
-    /// Takes what a line says; says whether it was for us.
+    /// Parses a line of output, and returns whether it was recognised.
     pub fn take(&mut self, line: &str) -> bool {
         if let Some(rest) = line.strip_prefix(GRPC_LABEL) {
             if let Some((grpc, http)) = rest.split_once(HTTP_LABEL) {
@@ -63,16 +63,15 @@ struct Process {
     number: u16,
     child: Child,
     addresses: watch::Receiver<Addresses>,
-    /// Kept open as long as the node is to run; waiting for the child would close it there.
+    /// The node runs while this stays open. It is kept outside `Child`, whose `wait` would close it.
     _alive: Option<ChildStdin>,
 }
 
-/// Several nodes.
 pub struct Several {
     processes: Vec<Process>,
-    /// Where the first one's gRPC is.
+    /// The first node's gRPC address.
     pub grpc: String,
-    /// Where the first one's HTTP is.
+    /// The first node's HTTP address.
     pub http: String,
 }
 
@@ -123,10 +122,10 @@ fn spawn(config: &Config, number: u16, join: Option<&str>) -> Result<Process, St
     if std::env::var_os("SOJOURN_LOG").is_none() {
         command.env("SOJOURN_LOG", "warn,openraft=off,raft_engine=warn");
     }
-    // Ctrl-C is for this process: it ends the others in order
+    // Only this process gets Ctrl-C, so that it can stop the nodes in order.
     command.process_group(0);
     let spawned = command
-        // however this process ends, the others see the end of their standard input, and stop
+        // The nodes stop when their stdin closes, however this process ends.
         .arg("--end-with-stdin")
         .stdin(Stdio::piped())
         .stdout(Stdio::null())
@@ -165,14 +164,14 @@ impl Several {
         let mut first = spawn(config, 1, None)?;
         let known = config.listen.peer.port() != 0;
         let peer = if known {
-            // not waited for: alone it may have no majority
+            // Don't wait for this node, which may have no majority on its own.
             config.listen.peer.to_string()
         } else {
             let addresses = addresses_of(&mut first, until).await?;
             addresses.peer.unwrap_or_default()
         };
         let mut processes = vec![first];
-        // those that were there before are not waited for: a cluster that is new to nobody may need all of them to be one
+        // Start the existing nodes without waiting, because each may need the others for a majority.
         let (known, new): (Vec<u16>, Vec<u16>) =
             (2..=count).partition(|number| folder(config, *number).exists());
         for number in known {
@@ -180,7 +179,7 @@ impl Several {
         }
         for number in new {
             let mut next = spawn(config, number, Some(&peer))?;
-            // ids are given in the order of joining: so node 2 is `node-2`
+            // IDs are assigned in joining order, so waiting here makes `node-2` node 2.
             addresses_of(&mut next, until).await?;
             processes.push(next);
         }
@@ -207,7 +206,7 @@ impl Several {
         })
     }
 
-    /// Waits until one of `stop` says so; a node that ends by itself is reported, and missed no further.
+    /// Waits for `stop`. A node that exits meanwhile is reported, and the others keep running.
     pub async fn watch(&mut self, stop: impl Future<Output = ()>) {
         let (tx, mut ended) = mpsc::channel::<(u16, std::io::Result<ExitStatus>)>(1);
         let watching = async {
@@ -215,7 +214,7 @@ impl Several {
                 let tx = tx.clone();
                 async move {
                     let status = p.child.wait().await;
-                    // nobody reads any more when all are being stopped
+                    // The receiver is gone during shutdown.
                     let _ = tx.send((p.number, status)).await;
                 }
             });
@@ -238,7 +237,7 @@ impl Several {
         while let Some(mut process) = self.processes.pop() {
             let pid = process.child.id().and_then(|id| i32::try_from(id).ok());
             if let Some(pid) = pid.and_then(rustix::process::Pid::from_raw) {
-                // one that is gone needs no signal
+                // The process may already have exited.
                 let _ = rustix::process::kill_process(pid, rustix::process::Signal::TERM);
             }
             if tokio::time::timeout(STOP_WITHIN, process.child.wait())

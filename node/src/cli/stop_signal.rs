@@ -3,13 +3,12 @@
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
-/// Somebody wants this process to stop. Listened for from the first moment: the kernel ignores a signal to process 1 of a
-/// container that nobody listens for, and one that comes during a long start must count too.
+/// A request to stop the process. Install it first: the kernel ignores unhandled signals to a container's PID 1, and a signal
+/// during a slow start must count too.
 #[derive(Clone)]
 pub struct StopSignal(CancellationToken);
 
 impl StopSignal {
-    /// Listens from now on.
     pub fn listen() -> StopSignal {
         let asked = CancellationToken::new();
         for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
@@ -27,7 +26,6 @@ impl StopSignal {
         StopSignal(asked)
     }
 
-    /// Waits for it.
     pub async fn asked(&self) {
         self.0.cancelled().await;
     }

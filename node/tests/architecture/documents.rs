@@ -1,4 +1,4 @@
-//! The documents name only what is there: paths, identifiers, links, commands and flags.
+//! Checks that the paths, identifiers, links, commands and flags in the documentation exist.
 
 use crate::examples::blocks;
 use crate::{files, read, root};
@@ -7,7 +7,7 @@ use sojourn_node::cli::{CommandLine, reference};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-/// Every document for readers, named from the root.
+/// Every documentation page, with its path from the repository root.
 fn documents() -> Vec<(String, String)> {
     let root = root();
     let mut paths: Vec<PathBuf> = files(&root.join("docs"), &[".md"]);
@@ -42,7 +42,7 @@ fn prose(page: &str) -> String {
     prose
 }
 
-/// What is between back quotes.
+/// The inline code spans.
 fn spans(prose: &str) -> Vec<&str> {
     prose.split('`').skip(1).step_by(2).collect()
 }
@@ -52,7 +52,7 @@ fn is_path(span: &str) -> bool {
     !span.contains(' ') && (span.contains('/') || endings.iter().any(|e| span.ends_with(e)))
 }
 
-/// The parts of an identifier such as `decide::decide` or `Host::open()`; none when it is none.
+/// Splits an identifier such as `decide::decide` or `Host::open()`; `None` for any other text.
 fn identifier(span: &str) -> Option<Vec<&str>> {
     let parts: Vec<&str> = span.trim_end_matches("()").split("::").collect();
     let word = |p: &&str| {
@@ -63,7 +63,7 @@ fn identifier(span: &str) -> Option<Vec<&str>> {
     parts.iter().all(word).then_some(parts)
 }
 
-/// Every name that our sources define, our crates and what they use.
+/// Every name defined in our sources, plus our crates and their dependencies.
 fn defined() -> BTreeSet<String> {
     let mut names = BTreeSet::new();
     let root = root();
@@ -213,7 +213,7 @@ fn every_command_in_the_documents_can_be_typed() {
     assert!(seen >= 20, "{seen} commands");
 }
 
-/// The words of a line that calls the binary, by whatever name; a remark behind it is left out.
+/// The arguments of a line that invokes the binary under any name, without a trailing comment.
 fn command(line: &str) -> Option<Vec<String>> {
     let mut words = words(line);
     let at = if words.first().is_some_and(|w| w == "cargo") {
@@ -223,7 +223,7 @@ fn command(line: &str) -> Option<Vec<String>> {
         }
         dashes
     } else {
-        // variables may be set before it
+        // Skip leading variable assignments.
         let at = words.iter().position(|w| !w.contains('='))?;
         let ours = words[at] == "sojourn" || words[at].ends_with("/sojourn");
         ours.then_some(at)?
@@ -236,7 +236,7 @@ fn command(line: &str) -> Option<Vec<String>> {
     Some(words)
 }
 
-/// Words as a shell takes them: quotes hold together, `#` begins a remark.
+/// Splits a line as a shell would, respecting quotes and `#` comments.
 fn words(line: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word: Option<String> = None;

@@ -113,7 +113,7 @@ fn check_page(path: &str) -> (usize, usize) {
 
 /// A fenced block of a document.
 pub struct Block {
-    /// The line of its first line, from 1.
+    /// The number of its first line, from 1.
     pub line: usize,
     /// What is between the fences.
     pub text: String,

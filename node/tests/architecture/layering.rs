@@ -42,7 +42,7 @@ fn full_name(name: &str) -> String {
     }
 }
 
-/// Libraries that the rules may use: none of them touches the world. Who adds one adds it here, on purpose.
+/// The libraries that the journey rules may use. None has side effects, and adding one must be deliberate.
 const PURE: [&str; 14] = [
     "cel",
     "jiff",
@@ -222,7 +222,7 @@ fn the_rules_cannot_touch_the_world() {
         strange.is_empty(),
         "`journey` is pure, and these are not known to be: {strange:?}"
     );
-    // what a library cannot hold, the lint holds: no clock, no file, no thread, no environment
+    // The dependency list cannot restrict `std`, so a lint forbids clocks, files, threads and the environment.
     let lint = crate::read("journey/clippy.toml");
     for banned in [
         "std::time::SystemTime",
@@ -240,7 +240,7 @@ fn the_rules_cannot_touch_the_world() {
     }
 }
 
-/// A program that reads the clock in two places has two ideas of now.
+/// Two sources of wall-clock time could disagree.
 #[test]
 fn the_node_reads_the_wall_clock_in_one_place() {
     let root = root();

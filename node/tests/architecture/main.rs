@@ -1,5 +1,5 @@
-//! What holds the house together: which crate may know which, that the documents say what is there, that the examples
-//! work, and that what places a customer never changes. Knows no server: nothing runs here.
+//! Checks that need no server: crate layering, the accuracy of the documentation and examples, and the stability of customer
+//! hashes.
 
 mod cli;
 mod documents;
@@ -21,7 +21,7 @@ fn root() -> PathBuf {
         .to_owned()
 }
 
-/// The text of a file, named from the root.
+/// Reads a file, given its path from the repository root.
 fn read(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).unwrap_or_else(|e| panic!("{path}: {e}"))
 }

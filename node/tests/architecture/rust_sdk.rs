@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-/// How many crates the SDK without the commands may have, itself included; those that are shown twice count twice.
+/// The maximum number of crates in the SDK's dependency tree without the commands, including itself and any repeats.
 const MOST: usize = 155;
 
 fn cargo(folder: &Path) -> Command {
@@ -29,7 +29,7 @@ fn without_the_commands_the_sdk_is_small() {
     assert!(crates.len() <= MOST, "{}: {crates:#?}", crates.len());
 }
 
-/// With the last commit, not the work tree: that is what a git URL gives.
+/// This tests the last commit rather than the working tree, as a git URL does.
 #[test]
 #[ignore = "slow: compiles the SDK twice"]
 fn the_program_compiles_from_git_with_and_without_the_commands() {
@@ -50,7 +50,7 @@ fn the_program_compiles_from_git_with_and_without_the_commands() {
             "#[tokio::main]\nasync fn main() -> Result<(), Box<dyn std::error::Error>> {{\n{program}Ok(())\n}}\n"
         ),
     );
-    // the versions that are tested here, which are downloaded already
+    // Use the tested versions, which are already downloaded.
     write("Cargo.lock", &read("Cargo.lock"));
     for needs in [needs.clone(), needs.replace(lean, "")] {
         let package = "[package]\nname = \"application\"\nedition = \"2024\"\n\n";

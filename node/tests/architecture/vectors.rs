@@ -1,4 +1,4 @@
-//! What places a customer can never change: the vectors of `proto/vectors` come from another implementation.
+//! Customer hashes must never change. The vectors in `proto/vectors` come from an independent implementation.
 
 use serde::Deserialize;
 use sojourn_journey::identifier::customer_hash;
@@ -29,7 +29,7 @@ fn the_hash_of_a_customer_is_that_of_the_vectors() {
         assert_eq!(key.value, vector.value, "the written form of {key}");
         let hash = customer_hash(&vector.workspace, &key);
         assert_eq!(format!("{hash:016x}"), vector.hash, "the hash of {key}");
-        // the same from the bytes themselves: the lengths and their order are part of the format
+        // Also hash the raw bytes, since the lengths and their order are part of the format.
         let bytes = hex::decode(&vector.bytes).expect("hex");
         assert_eq!(
             xxhash_rust::xxh3::xxh3_64(&bytes),

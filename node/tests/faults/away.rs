@@ -1,4 +1,4 @@
-//! Customers leave memory when nothing of theirs has been active for the dedup window, unseen from outside.
+//! Customers who are inactive for the deduplication window are evicted from memory, without any visible effect.
 
 use super::support::*;
 use futures::TryStreamExt;
@@ -18,7 +18,7 @@ stages:
   - { stage: gone, end: left }
 ";
 
-/// A window that is over before the test looks again.
+/// A deduplication window that expires during the test.
 const SHORT: &[(&str, &str)] = &[
     ("SOJOURN_LIMITS__DEDUP_SECONDS", "1"),
     ("SOJOURN_LIMITS__DISK_FREE_MIN", "0"),
@@ -63,7 +63,7 @@ impl Server {
     }
 }
 
-/// All that can be asked of these customers, as a text.
+/// The results of every query about these customers, as text.
 async fn asked(client: &Client) -> Vec<String> {
     let mut all = Vec::new();
     for name in CUSTOMERS {
@@ -139,7 +139,7 @@ async fn all_leave(server: &Server) {
             ("moved", false)
         );
     }
-    // one who stays
+    // This customer stays active.
     assert_eq!(
         send(&server.client, "shop.opened", "cat", "in-cat").await.0,
         "started"
@@ -293,7 +293,7 @@ async fn they_come_back_after_kill_and_without_checkpoints() {
     server.stop();
 }
 
-/// A known customer whom a signal does not concern gets the answer that a stranger gets, and keeps a record of it.
+/// A signal that concerns none of a known customer's executions returns `no_match`, but is still recorded.
 #[tokio::test(flavor = "multi_thread")]
 async fn who_is_known_and_not_concerned_gets_no_match() {
     let folder = tempfile::tempdir().unwrap();
@@ -338,7 +338,7 @@ stages:
     assert_eq!((page.signals.len(), page.no_match.len()), (0, 1));
 }
 
-/// What moved nothing is listed, newest first in each shard, through kills and checkpoints, page by page.
+/// Unmatched signals are paged newest first within each shard, and survive kills and checkpoints.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_moved_nothing_is_listed() {
     let folder = tempfile::tempdir().unwrap();

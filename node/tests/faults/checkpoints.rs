@@ -13,7 +13,7 @@ const OFTEN: &[(&str, &str)] = &[
     ("SOJOURN_LIMITS__DISK_FREE_MIN", "0"),
 ];
 
-/// A folder of which the checkpoints are needed: the log before them is gone, and goes on after them.
+/// Creates a folder that depends on its checkpoints: the log is purged before them, and has entries after them.
 async fn used_folder(dir: &Path) -> (Acknowledged, Vec<String>) {
     let until = Instant::now() + PATIENCE;
     let mut acknowledged = Acknowledged::new();
@@ -82,7 +82,7 @@ async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
             log.contains("WARN") && log.contains("was rebuilt from history"),
             "{name}: {log}"
         );
-        // rebuilt means written again: the next start needs no history
+        // The rebuilt checkpoints are saved, so the next start does not need history.
         server.stop();
         let (code, shown) = repair(&dir, &[]);
         assert_eq!(code, 0, "{name}: {shown}");
@@ -93,7 +93,7 @@ async fn corrupt_checkpoints_are_set_aside_and_made_again_from_history() {
     }
 }
 
-/// One bit may be in what sled does not need any more; noticed or not, nothing is lost.
+/// A flipped bit may be in data that sled no longer uses. Either way, nothing is lost.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn a_turned_bit_is_noticed_or_was_not_needed() {

@@ -61,7 +61,7 @@ impl Mounted {
         sojourn_engine::disk::free_bytes(self.path()).expect("the system says")
     }
 
-    /// Takes space until only so much is left.
+    /// Fills the file system until `left` bytes remain.
     fn fill_up_to(&self, left: u64) {
         let mut ballast = std::fs::File::create(self.path().join("ballast")).unwrap();
         let block = vec![7_u8; 64 << 10];
@@ -77,7 +77,7 @@ impl Mounted {
 
 impl Drop for Mounted {
     fn drop(&mut self) {
-        // lazily: a process that a failed test left may still hold it for a moment
+        // Unmount lazily, because a failed test's process may still have it open.
         if let Err(why) = run(&["umount", "-l"], self.folder.path()) {
             eprintln!("{} stays mounted: {why}", self.folder.path().display());
         }
@@ -100,7 +100,7 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
     let acknowledged = send_all(&client, 0..5).await;
     disk.fill_up_to(10 << 20);
     let quick = client.with_deadline(Duration::from_secs(2));
-    // it looks once a second
+    // The node checks free space once a second.
     let error = until_refused(&quick).await;
     assert_eq!(error.code(), Code::Overloaded, "{error:?}");
     assert_eq!(error.cause(), "overloaded_disk", "{error:?}");
@@ -108,7 +108,7 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
         error.message().contains("limits.disk_free_min") && error.message().contains("free some"),
         "{error}"
     );
-    // a look is always allowed
+    // Reads still work.
     all_there(&client, &acknowledged).await;
     story(&client, &acknowledged).await;
     let of = ExecutionRef::Latest {
@@ -119,10 +119,10 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
     client.why(&of, Read::default()).await.expect("answers");
     assert!(server.log().contains("the disk is nearly full"));
     disk.make_room();
-    // its client repeats while the deadline lasts
+    // The client retries until its deadline.
     goes_on(&client, "after").await;
     server.kill();
-    // full from the start is the same answer
+    // A disk that is already full at startup gives the same error.
     disk.fill_up_to(10 << 20);
     let server = Server::serves(&dir, &env).await;
     let quick = server.client.with_deadline(Duration::from_secs(2));
@@ -134,7 +134,7 @@ async fn with_little_space_left_signals_are_refused_and_reads_answered() {
     all_there(&server.client, &acknowledged).await;
 }
 
-/// Sends until the answer is no.
+/// Sends signals until one is refused.
 async fn until_refused(client: &Client) -> sojourn_client::Error {
     let until = tokio::time::Instant::now() + PATIENCE;
     let mut n = 0;
@@ -152,7 +152,7 @@ async fn until_refused(client: &Client) -> sojourn_client::Error {
     panic!("it admits signals although the disk is nearly full");
 }
 
-/// Sends large signals until the server has ended; gives what was acknowledged.
+/// Sends large signals until the server exits, and returns those that were acknowledged.
 async fn send_until_the_end(client: &Client) -> Acknowledged {
     let client = client.with_deadline(Duration::from_secs(2));
     let mut done = Acknowledged::new();
@@ -208,7 +208,7 @@ async fn a_full_disk_stops_the_node_and_loses_nothing() {
     }
 }
 
-/// A disk so full that a start cannot write is no damage, and is named.
+/// A start on a full disk reports the lack of space rather than corruption.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_start_on_a_full_disk_says_so() {
     let Some(disk) = Mounted::new("96m") else {
@@ -298,13 +298,13 @@ fn a_failed_fsync_stops_the_node_and_nothing_is_acknowledged_after_it() {
                 && failure.todo.contains("start the node again"),
             "{failure}"
         );
-        // a disk that works again does not heal the node: it is unknown what it holds
+        // The node stays failed after the disk recovers, because the disk's contents are unknown.
         disk.set(Fault::None);
         let outcome = quick.send(signal("t.start", "healed", 10)).await;
         assert!(!matches!(outcome, Ok(Outcome::Done(_))), "{outcome:?}");
         acknowledged
     });
-    // as a process that ends
+    // Simulate the end of the process.
     drop(runtime);
     let runtime = run();
     runtime.block_on(async {

@@ -1,4 +1,4 @@
-//! What came before an execution: it counts, or `why` names it, also when the node was killed in between.
+//! A signal that precedes its execution either counts or is explained by `why`, even if the node is killed in between.
 
 use super::support::*;
 use sojourn_client::{ExecutionRef, Identifier, Outcome, Read, Signal, UnmatchedFilter};
@@ -75,7 +75,7 @@ async fn what_came_before_an_execution_is_known_after_a_kill() {
     );
 }
 
-/// A signal that moved one execution is no riddle because it left another where it was; nor is a type that nobody names.
+/// The filter omits signals that moved another execution, and types that no journey uses.
 #[tokio::test(flavor = "multi_thread")]
 async fn only_what_did_nothing_at_all_is_listed_where_that_is_asked_for() {
     let folder = tempfile::tempdir().unwrap();

@@ -122,7 +122,7 @@ async fn a_folder_of_something_else_is_left_alone() {
     assert!(!folder.path().join("FORMAT").exists());
 }
 
-/// A first start that ended before the folder was whole is begun again.
+/// An interrupted first start is redone.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_folder_that_was_only_begun_is_begun_again() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! History that is damaged is named, or not needed: never a panic, never a gap that is not reported.
+//! Damaged history is either reported or harmless. It never causes a panic or a silent gap.
 
 use super::support::*;
 use std::path::Path;
@@ -54,14 +54,14 @@ async fn damage_files(every_file: bool) {
             match Server::start(&dir, NO_CHECKPOINTS).await {
                 Err(ended) => {
                     ended.refuses(&["history", "copy"]);
-                    // the operator who asks gets the same answer
+                    // `repair` reports the same damage.
                     let (code, shown) = repair(&dir, &[]);
                     assert_eq!(code, 5, "{what}: {}\n{shown}", ended.log);
                     assert!(shown.contains("history: damaged"), "{what}: {shown}");
                     refused.push(what);
                 }
                 Ok(server) => {
-                    // whatever it was, it was not needed
+                    // The damaged data was not needed.
                     nothing_lost(&what, &missing(&server.client, &acknowledged).await);
                     assert_eq!(before, story(&server.client, &acknowledged).await, "{what}");
                     server.stop();

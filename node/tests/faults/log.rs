@@ -12,8 +12,8 @@ fn newest(dir: &Path) -> FileScan {
     of_row.next_back().expect("a file")
 }
 
-/// Where the records end that are written so far. One record may hold any number of signals, and damage to the last record is
-/// a torn end: a test finds its offsets with this, never as a share of the file.
+/// The end of the records written so far. Tests must use this rather than a fraction of the file, because a record can hold any
+/// number of signals and damage to the last one counts as a torn write.
 fn written(dir: &Path) -> u64 {
     // the log of a running server is locked
     let copy = tempfile::tempdir().expect("a folder");
@@ -29,7 +29,7 @@ async fn a_torn_end_is_cut_and_reported_and_nothing_acknowledged_is_lost() {
     publish(&server.client).await;
     let acknowledged = send_all(&server.client, 0..20).await;
     server.kill();
-    // a write that began: the header and some of the body of a record
+    // A torn write: a record's header and part of its body.
     let last = newest(&dir);
     let mut bytes = std::fs::read(&last.path).unwrap();
     bytes.truncate(last.good_bytes as usize);
@@ -105,7 +105,7 @@ async fn damage_in_the_middle_is_refused_shown_and_cut_when_asked() {
     assert_eq!(lost.len(), late.len(), "all behind the damage: {lost:?}");
     let lost = missing(&server.client, &middle).await;
     assert!(lost.len() < middle.len(), "some are before it: {lost:?}");
-    // what was lost can be sent again, and what was not is known
+    // Lost signals can be resent, and the others are recognised as duplicates.
     let again = send_all(&server.client, 0..30).await;
     let known = again.values().filter(|word| **word == "duplicate").count();
     assert_eq!(known, 60 - late.len() - lost.len());
@@ -124,7 +124,7 @@ async fn what_a_checkpoint_covers_is_not_lost_with_the_log() {
     publish(&server.client).await;
     let covered = send_all(&server.client, 0..20).await;
     server.stop();
-    // what this test depends on: a stop makes a checkpoint of every shard
+    // This test relies on a clean stop checkpointing every shard.
     let (_, shown) = repair(&dir, &["--json"]);
     let json: serde_json::Value = serde_json::from_str(&shown).expect("it is json");
     let covered_shards = json["checkpoints"]["covered"].as_object().map(|c| {
@@ -180,7 +180,7 @@ async fn a_log_that_is_missing_is_not_begun_again() {
         .expect("it refuses");
     ended.refuses(&["the log is missing", "restore the data directory"]);
     assert!(!dir.join("log").exists());
-    // nor when everything is lost but the node's name: it would begin a second cluster of the same id
+    // It also refuses if only the node's identity remains, as it would create a second cluster with the same ID.
     for part in ["history", "checkpoints"] {
         std::fs::rename(dir.join(part), folder.path().join(part)).unwrap();
     }
@@ -213,9 +213,9 @@ async fn a_log_cut_behind_history_is_never_continued_with_a_gap() {
     let (code, shown) = repair(&dir, &["--apply"]);
     assert_eq!(code, 0, "{shown}");
     match Server::start(&dir, NO_CHECKPOINTS).await {
-        // where the log reaches back to its beginning, the state comes from it and ends too early
+        // If the log has not been purged, the state is rebuilt from it and ends too early.
         Err(ended) => ended.refuses(&["history", "it goes up to entry", "the log ends at"]),
-        // where it does not, the state comes from history, which has all of it
+        // Otherwise the state is rebuilt from history, which is complete.
         Ok(server) => all_there(&server.client, &acknowledged).await,
     }
 }

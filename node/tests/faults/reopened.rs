@@ -6,7 +6,7 @@ use sojourn_node::node::Node;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// The wait for anything ends after this long, as a failure.
+/// The timeout for every wait.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -24,7 +24,7 @@ async fn a_replica_that_closed_itself_is_opened_again_and_owns_its_shard() {
     let node = Node::start(&config).await.unwrap();
     let shards = node.shards();
     let before = shards.local(1).unwrap();
-    // nothing in the node asked for this: to the replica manager it is a replica that closed itself
+    // The node did not request this, so the replica manager sees a replica that closed itself.
     let group = before.group.clone();
     group.close().await;
     assert!(matches!(&*group.role().borrow(), Role::Closed { .. }));

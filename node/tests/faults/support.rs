@@ -1,4 +1,4 @@
-//! A server as a process, what is sent to it, and what must be found again.
+//! Runs a server process, sends it signals and checks that none are lost.
 
 use futures::{StreamExt, TryStreamExt, stream};
 use sojourn_client::{Client, ExecutionRef, Identifier, Outcome, Read, Signal};
@@ -9,7 +9,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-/// Every wait of these tests ends after this long, as a failure.
+/// The timeout for every wait.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
 pub const JOURNEY: &str = "journey: steps
@@ -26,7 +26,7 @@ stages:
   - { stage: done, end: converted }
 ";
 
-/// Settings by which a checkpoint is made only when the node is stopped.
+/// Settings that checkpoint only at shutdown.
 pub const NO_CHECKPOINTS: &[(&str, &str)] = &[
     ("SOJOURN_CHECKPOINT__EVERY_SECONDS", "3600"),
     ("SOJOURN_LIMITS__DISK_FREE_MIN", "0"),
@@ -52,7 +52,7 @@ pub fn sojourn(arguments: &[&str], dir: &Path, env: &[(&str, &str)]) -> Command 
     command
 }
 
-/// A running server. Dropped, it is killed.
+/// A running server, which is killed on drop.
 pub struct Server {
     child: Child,
     pub client: Client,
@@ -64,13 +64,13 @@ pub struct Server {
 /// A server that has ended.
 #[derive(Debug)]
 pub struct Ended {
-    /// `None`: by a signal.
+    /// `None` if a signal killed it.
     pub code: Option<i32>,
     pub log: String,
 }
 
 impl Ended {
-    /// It logged why it cannot run, naming all of `words`, and ended as a node with unsafe data does.
+    /// Asserts that the server logged an error with all of `words`, and exited with the code for unsafe data.
     pub fn refuses(&self, words: &[&str]) {
         self.ends(5, words);
     }
@@ -83,7 +83,7 @@ impl Ended {
         }
     }
 
-    /// The line for the operator.
+    /// The logged error message.
     pub fn error(&self) -> &str {
         let error = self.log.lines().find(|line| line.starts_with("error: "));
         error.unwrap_or_else(|| panic!("no error was logged:\n{}", self.log))
@@ -197,7 +197,7 @@ impl Server {
         self.gone()
     }
 
-    /// A stop as an init system asks for it, with a checkpoint at the end.
+    /// Stops the server cleanly, with a final checkpoint.
     pub fn stop(self) -> Ended {
         let asked = Command::new("kill")
             .args(["-TERM", &self.child.id().to_string()])
@@ -237,7 +237,7 @@ impl Drop for Server {
     }
 }
 
-/// Its standard error is closed: it is ending, or a test kills it for not doing so.
+/// Collects the exit status once stderr has closed, killing the process if it does not exit.
 fn ended(child: &mut Child, log: Vec<String>) -> Ended {
     let until = Instant::now() + PATIENCE;
     let status = loop {
@@ -258,14 +258,14 @@ fn ended(child: &mut Child, log: Vec<String>) -> Ended {
     ended
 }
 
-/// A library may panic where it is known to, and is caught there; we may not.
+/// Known panics in libraries are caught and tolerated, but our own code must never panic.
 fn no_panic_of_ours(log: &str) {
     for line in log.lines().filter(|l| l.contains("panicked at")) {
         assert!(line.contains("registry/src"), "a panic of ours:\n{log}");
     }
 }
 
-/// Runs `sojourn repair`; gives what it answered, or else why it did not.
+/// Runs `sojourn repair`, and returns its exit code with its output or error.
 pub fn repair(dir: &Path, arguments: &[&str]) -> (i32, String) {
     let Output {
         status,
@@ -282,7 +282,7 @@ pub fn repair(dir: &Path, arguments: &[&str]) -> (i32, String) {
     (code, shown.into_owned())
 }
 
-/// What was acknowledged: (customer, signal id) and the word of its receipt.
+/// The fate of each acknowledged signal, by customer and signal ID.
 pub type Acknowledged = BTreeMap<(String, String), &'static str>;
 
 pub async fn publish(client: &Client) {
@@ -367,7 +367,7 @@ pub async fn missing(client: &Client, acknowledged: &Acknowledged) -> Vec<String
 /// Report and timelines, as texts that can be compared.
 pub async fn story(client: &Client, acknowledged: &Acknowledged) -> Vec<String> {
     let mut report = client.report("steps", None).await.expect("reports");
-    // where it was read, not what was read
+    // Log positions are not part of the data being compared.
     report.positions.clear();
     let mut all = vec![format!("{report:?}")];
     let customers: std::collections::BTreeSet<&String> =
@@ -385,7 +385,7 @@ pub async fn story(client: &Client, acknowledged: &Acknowledged) -> Vec<String> 
     all
 }
 
-/// It still decides.
+/// Asserts that the server still processes signals.
 pub async fn goes_on(client: &Client, customer: &str) {
     let outcome = client.send(signal("t.start", customer, 10)).await;
     let word = outcome
@@ -433,7 +433,7 @@ pub fn used(path: &Path) -> u64 {
         .map_or(0, |at| at as u64 + 1)
 }
 
-/// Turns a bit in every so many bytes that are used.
+/// Flips one bit in every `every` bytes of the file's used part.
 pub fn corrupt(path: &Path, every: usize) {
     let mut bytes = std::fs::read(path).expect("reads");
     let used = used(path) as usize;

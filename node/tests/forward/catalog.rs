@@ -1,4 +1,4 @@
-//! The catalog is changed where it is owned, whichever node is asked.
+//! Every node forwards catalog changes to the catalog's owner.
 
 use crate::support::{JOURNEY, Member, cluster, key, publish, send, signal, stop, until};
 use sojourn_proto::v1;
@@ -62,7 +62,7 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
     let there = client.delete_endpoint(delete).await.unwrap_err();
     assert_eq!(there.code(), Code::FailedPrecondition);
     assert_eq!(here.message(), there.message());
-    // a bad text is refused with the places in it
+    // An invalid definition is refused with the positions of its errors.
     let bad = v1::PublishRequest {
         text: "journey: [".into(),
         ..Default::default()
@@ -71,7 +71,7 @@ async fn a_journey_published_through_another_node_is_live_in_every_shard() {
     assert_eq!(status.code(), Code::InvalidArgument);
     let details = status.get_error_details();
     assert!(!details.bad_request().unwrap().field_violations.is_empty());
-    // what another node has forwarded is not forwarded again; a program that says so on the public port is not believed
+    // A forwarded request is not forwarded again, but the header is ignored on the public port.
     let forwarded = || {
         let mut request = tonic::Request::new(v1::PublishRequest {
             text: JOURNEY.into(),

@@ -1,4 +1,4 @@
-//! What clients, tools and container platforms take for granted by default.
+//! Checks compatibility with the defaults of common clients, tools and container platforms.
 
 use crate::support::{Member, cluster, publish, reference, send, signal, spread, stop, until};
 use prost::Message;
@@ -19,9 +19,9 @@ stages:
   - { stage: done, end: converted }
 ";
 
-/// Of a message, in grpc-java, gRPC's core and tonic.
+/// The default message size limit in grpc-java, gRPC core and tonic.
 const MESSAGE: usize = 4 << 20;
-/// Of one variable.
+/// The size of one variable.
 const NOTE: usize = 4_000;
 const NOTES: usize = 12;
 const MANY: usize = 100;

@@ -24,10 +24,10 @@ stages:
 ";
 
 const CUSTOMERS: i64 = 12;
-/// Long ago, and not so long that a deadline is over.
+/// One hour, in microseconds. Test signals are hours old, but too recent to miss a deadline.
 const HOUR: i64 = 3_600_000_000;
 
-/// When customer `n` started: in another order than their numbers are.
+/// When customer `n` started. The order deliberately differs from that of their numbers.
 fn started(base: i64, n: i64) -> i64 {
     base + (n * 5 % CUSTOMERS) * HOUR
 }
@@ -94,7 +94,7 @@ async fn executions_are_ordered_both_ways_over_all_shards() {
     all.reverse();
     assert_eq!(listed(&members, ordered(By::Started, true)).await, all);
 
-    // those that have not ended have no such time: last, in both directions
+    // Active executions have no end time, so they sort last in both directions.
     for descending in [false, true] {
         let ended = listed(&members, ordered(By::Ended, descending)).await;
         assert_eq!(ended.len(), all.len());

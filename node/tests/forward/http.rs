@@ -1,4 +1,4 @@
-//! The HTTP port: the pages of the console and the calls that they make, and who is kept out of both ports.
+//! Tests the console's pages and calls on the HTTP port, and cross-site protection on both ports.
 
 use crate::support::{JOURNEY, Member, cluster, publish, stop};
 use prost::Message;
@@ -21,7 +21,7 @@ fn header(response: &Response, name: impl reqwest::header::AsHeaderName) -> &str
     value.map_or("", |v| v.to_str().unwrap())
 }
 
-/// What a page has to be sent with, whichever it is.
+/// Asserts that a response has the security headers.
 fn assert_guarded(response: &Response) {
     let policy = header(response, "content-security-policy");
     for rule in [
@@ -45,7 +45,7 @@ async fn the_http_port_serves_the_console() {
     let first = get(&http, member, "/", "").await;
     assert_guarded(&first);
     if let Some(why) = sojourn_console::missing() {
-        // it says how to get it
+        // The error explains how to get the console.
         assert_eq!(first.status(), StatusCode::NOT_FOUND);
         assert!(first.text().await.unwrap().contains(why));
         stop(members).await;
@@ -57,7 +57,7 @@ async fn the_http_port_serves_the_console() {
     assert_eq!(header(&first, CONTENT_ENCODING), "");
     let page = first.text().await.unwrap();
 
-    // every address of the page is the page; others are not there, as they never were
+    // Console routes serve the page, and other paths still return 404.
     for (path, status) in [
         ("/w/default/journeys", StatusCode::OK),
         ("/w/default/signals/web.form.submitted", StatusCode::OK),
@@ -119,7 +119,7 @@ async fn call(http: &Client, to: SocketAddr, headers: &[(&str, &str)]) -> Respon
     request.send().await.unwrap()
 }
 
-/// The message of an answer, and the trailers behind it.
+/// Decodes a response's message and trailers.
 async fn answer(response: Response) -> (v1::ListJourneysResponse, String) {
     let body = response.bytes().await.unwrap();
     let length = u32::from_be_bytes(body[1..5].try_into().unwrap()) as usize;
@@ -141,7 +141,7 @@ async fn only_own_pages_may_call_either_port() {
         let named_origin = format!("http://{named}");
         let (host, origin, site) = (HOST.as_str(), ORIGIN.as_str(), "sec-fetch-site");
         let admitted: [&[(&str, &str)]; 3] = [
-            // a program
+            // A client that is not a browser.
             &[],
             &[(origin, &own), (site, "same-origin")],
             &[
@@ -163,9 +163,9 @@ async fn only_own_pages_may_call_either_port() {
             &[(origin, "https://evil.example")],
             // another program's page on this machine
             &[(origin, "http://127.0.0.1:1"), (site, "same-site")],
-            // a page that the browser keeps locked in
+            // A sandboxed page.
             &[(origin, "null"), (site, "cross-site")],
-            // a name of another site that was made to point here
+            // DNS rebinding.
             &[
                 (host, "evil.example"),
                 (origin, "http://evil.example"),

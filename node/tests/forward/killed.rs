@@ -68,7 +68,7 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
     let data = dir.path().join("owner");
     let ports = ports();
     let mut owner = Owner::start(&data, ports);
-    // a client of reqwest's needs it, and a node has installed it by then in every other test
+    // reqwest needs a TLS provider. In other tests, an in-process node installs it.
     #[allow(deprecated, reason = "deny.toml explains why we stay with ring")]
     let _ = rustls::crypto::ring::default_provider().install_default();
     ready(ports[1]).await;
@@ -122,7 +122,7 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
                             assert!(error.retry_after_ms > 0);
                             nothing_done += 1;
                         }
-                        // the node lets a customer's signals wait only as long as they may
+                        // The node limits how many signals can queue.
                         "overloaded_customer" | "overloaded_hop" => nothing_done += 1,
                         other => panic!("{other}: {error:?}"),
                     },
@@ -140,7 +140,7 @@ async fn what_a_killed_owner_left_unanswered_is_unknown_and_safe_to_send_again()
         .expect("all answered");
     assert!(unknown > 0, "nothing was under way when it was killed");
     assert!(nothing_done > 0, "nothing waited");
-    // each customer has one on its way at most
+    // Each customer has at most one signal in flight.
     assert!(unknown <= CUSTOMERS, "{unknown} unknown");
 
     let _owner = Owner::start(&data, ports);

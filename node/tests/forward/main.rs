@@ -1,5 +1,5 @@
-//! What nodes answer, on both ports, and from any node one hop to the owner: real nodes on loopback. Where the first has all
-//! replicas, every other one has to hand over.
+//! Tests both ports and request forwarding with real nodes on loopback. When the first node has all replicas, the others must
+//! forward.
 
 mod catalog;
 mod clients;

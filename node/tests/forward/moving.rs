@@ -1,4 +1,4 @@
-//! Owners move and go while signals come in through other nodes.
+//! Owners change and stop while signals arrive through other nodes.
 
 use crate::support::{
     JOURNEY, Member, PATIENCE, SHARDS, publish, reference, send, signal, spread, stop, timeline,
@@ -10,10 +10,10 @@ use std::collections::BTreeMap;
 
 const CUSTOMERS: usize = 12;
 const EACH: usize = 24;
-/// Signals without an answer at once: a stream gives each its own time, and it begins when the signal is sent.
+/// The maximum number of signals in flight. Each signal's deadline starts when it is sent.
 const AT_ONCE: usize = 8 * CUSTOMERS;
 
-/// Sends to all customers in order through one node, and gives what had no receipt.
+/// Sends signals to all customers in order through one node, and returns those without a receipt.
 async fn stream(
     member: &Member,
     acked: tokio::sync::mpsc::UnboundedSender<usize>,
@@ -87,7 +87,7 @@ async fn signals_keep_their_order_while_their_owners_change() {
     }
     let (acked, mut progress) = tokio::sync::mpsc::unbounded_channel();
     let moves = async {
-        // once some are through, every shard goes to the next node, and again
+        // Once signals are flowing, transfer every shard to the next node, twice.
         for round in 1..=2 {
             while progress.recv().await.is_some_and(|n| n < round * 60) {}
             for shard in 0..SHARDS {
@@ -96,7 +96,7 @@ async fn signals_keep_their_order_while_their_owners_change() {
                 let status = status.await.unwrap().into_inner();
                 let now = status.shards.iter().find(|s| s.shard == u32::from(shard));
                 let to = now.map_or(1, |s| s.owner % 3 + 1);
-                // one that does not want it now says so; the next round tries again
+                // A node may refuse the transfer, in which case the next round retries.
                 let _ = members[1]
                     .cluster()
                     .transfer(v1::TransferRequest {

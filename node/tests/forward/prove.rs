@@ -72,14 +72,14 @@ async fn a_text_is_tried_without_being_published() {
     };
     assert_eq!(next(&steps[0]), ["t.step", "t.end"]);
     assert_eq!(next(&steps[3]), Vec::<String>::new());
-    // what it found passes
+    // The returned test file passes.
     let again = v1::TryRequest {
         tests: tried.as_test.clone(),
         ..request.clone()
     };
     let again = client.r#try(again).await.unwrap().into_inner();
     assert!(again.passed, "{}\n{again:?}", tried.as_test);
-    // problems have their place, in either text
+    // Problems have positions in both the journey and the test file.
     let wrong = v1::TryRequest {
         tests: TESTS.replace("signal: t.end", "signl: t.end"),
         ..request.clone()
@@ -169,7 +169,7 @@ async fn a_publish_is_planned_and_refused_when_another_was_faster() {
     };
     let published = client.publish(request.clone()).await.unwrap().into_inner();
     assert_eq!((published.version, published.unchanged), (3, false));
-    // the answer may have been lost: the same again is no conflict
+    // A retry after a lost response is not a conflict.
     let again = client.publish(request).await.unwrap().into_inner();
     assert_eq!((again.version, again.unchanged), (3, true));
     for member in &members {
@@ -219,7 +219,7 @@ async fn nobody_overwrites_what_another_has_saved() {
     assert!(first.saved);
     let first = first.draft.unwrap();
     assert!(first.revision > 0 && first.saved_at > 0);
-    // sent again for want of an answer
+    // A retry after a lost response.
     assert!(put(draft("journey: [", 0, "ann")).await.saved);
     let refused = put(draft("journey: line", 0, "bob")).await;
     assert!(!refused.saved);
@@ -244,7 +244,7 @@ async fn nobody_overwrites_what_another_has_saved() {
     assert_eq!(kept.into_inner().draft, Some(second.clone()));
     let gone = client.delete_draft(delete(second.revision)).await.unwrap();
     assert!(gone.into_inner().deleted);
-    // a new one is never taken for the old one
+    // A recreated draft never reuses the old revision.
     let third = put(draft("journey: new", 0, "ann")).await.draft.unwrap();
     assert!(third.revision > second.revision);
     assert!(
@@ -295,7 +295,7 @@ async fn recorded_signals_are_run_through_both_texts() {
             send(&members[0], signal(&customer, &number.to_string(), kind)).await;
         }
     }
-    // by hand: cannot be repeated
+    // A manual move cannot be replayed.
     let by_hand = v1::OverrideRequest {
         command: Some(v1::CommandRequest {
             execution: Some(reference("c00")),
@@ -308,7 +308,7 @@ async fn recorded_signals_are_run_through_both_texts() {
         run_actions: false,
     };
     members[0].executions().r#override(by_hand).await.unwrap();
-    // from `odd` no end leads out any more
+    // Remove the transition from `odd` to the end.
     let odd = "      - { to: even, on: t.step }\n      - { to: done, on: t.end }\n";
     let text = JOURNEY.replace(odd, "      - { to: even, on: t.step }\n");
     assert_ne!(text, JOURNEY);

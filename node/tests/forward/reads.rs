@@ -72,7 +72,7 @@ async fn every_read_answers_through_another_node_as_at_the_owner() {
         assert_eq!(answers[0], answers[1]);
         assert!(answers[0].0.position.is_some_and(|p| p.index > 0));
         assert_eq!(answers[0].1.entries.len(), 1);
-        // a page token of one node goes on at the other
+        // One node's page token works on another.
         let next = v1::TimelineRequest {
             page_token: answers[0].1.next_page_token.clone(),
             page_size: 100,
@@ -198,7 +198,7 @@ async fn every_replica_explains_what_was_published_after_it_was_opened() {
                 ..Default::default()
             }),
         };
-        // a replica shows it once it has heard of it
+        // A follower has the data once it catches up.
         until("an explanation", async || {
             member.executions().why(request.clone()).await.ok()
         })

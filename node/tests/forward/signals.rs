@@ -18,7 +18,7 @@ async fn a_node_that_stops_answers_what_its_streams_took_and_ends_them() {
     let (tx, rx) = tokio::sync::mpsc::unbounded_channel();
     let step = move |number: u64| {
         let step = signal("c", &format!("s{number}"), "t.step");
-        // the stream ends when it ends
+        // The stream may already have ended.
         let _ = tx.send(v1::StreamRequest {
             number,
             workspace: String::new(),
@@ -33,7 +33,7 @@ async fn a_node_that_stops_answers_what_its_streams_took_and_ends_them() {
         step(next);
         next += 1;
     }
-    // one more for each that is answered: it never pauses by itself
+    // Send another signal for each response, so that the stream is never idle.
     let mut stopping = Some(member);
     let mut stopped = None;
     let ended = loop {
@@ -138,7 +138,7 @@ async fn the_order_of_one_customer_is_kept_through_a_node_that_does_not_own_them
     send(&members[1], signal("ann", "start", "t.start")).await;
     let many = 500;
     let ids: Vec<String> = (0..many).map(|n| format!("s{n}")).collect();
-    // those of others between them
+    // Interleave other customers' signals.
     let signals = ids.iter().enumerate().flat_map(|(n, id)| {
         let other = (n % 5 == 0).then(|| signal(&format!("o{n}"), "start", "t.start"));
         std::iter::once(signal("ann", id, "t.step")).chain(other)
@@ -188,7 +188,7 @@ async fn a_forwarded_call_is_not_forwarded_again_and_only_nodes_may_say_that_it_
         metadata.insert("sojourn-forwarded", "1".parse().unwrap());
         request
     };
-    // from a client it goes on to the owner, whatever the client says of it
+    // A client's request is forwarded to the owner even if it claims to have been forwarded already.
     let sent = members[1].signals().send(forwarded("a", "t.start")).await;
     sent.unwrap();
     let mut peer = v1::signals_client::SignalsClient::new(members[1].peer());

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use tokio::time::Instant;
 use tonic::transport::{Channel, Endpoint};
 
-/// Every wait of these tests ends after this long, as a failure.
+/// The timeout for every wait.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 pub const SHARDS: u16 = 4;
 
@@ -102,12 +102,12 @@ impl Member {
     }
 }
 
-/// So many nodes of one cluster, the first of which has all replicas.
+/// Starts a cluster whose first node has all replicas.
 pub async fn cluster(nodes: usize) -> Vec<Member> {
     grown(nodes, false).await
 }
 
-/// The same, and the replicas are spread over all of them: three of each shard.
+/// Starts a cluster with three replicas of each shard, spread over all nodes.
 pub async fn spread(nodes: usize) -> Vec<Member> {
     let members = grown(nodes, true).await;
     until("three voters of each shard", async || {
@@ -180,7 +180,7 @@ pub fn sending(signal: v1::Signal) -> v1::SendRequest {
     }
 }
 
-/// Sends one and gives its receipt.
+/// Sends a signal and returns its receipt.
 pub async fn send(member: &Member, signal: v1::Signal) -> v1::Receipt {
     let sent = member.signals().send(sending(signal)).await;
     sent.unwrap().into_inner().receipt.unwrap()
@@ -220,7 +220,7 @@ pub async fn timeline(member: &Member, customer: &str) -> Vec<String> {
     }
 }
 
-/// Looks until it is so.
+/// Polls until `look` returns a value.
 pub async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
     let end = Instant::now() + PATIENCE;
     loop {

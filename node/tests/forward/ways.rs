@@ -1,4 +1,4 @@
-//! A report says by which ways customers moved, over the versions of a journey.
+//! Reports count moves by transition, across a journey's versions.
 
 use crate::support::{Member, cluster, publish, reference, send, signal, stop, until};
 use sojourn_proto::v1;
@@ -14,7 +14,7 @@ stages:
   - { stage: done, end: converted }
 ";
 
-/// Of the one arrow: place, by hand, how many.
+/// The place, manual flag and count of each transition in the only flow.
 async fn ways(member: &Member, version: u32) -> Vec<(String, bool, u64)> {
     let request = v1::ReportRequest {
         journey: "line".into(),
@@ -63,7 +63,7 @@ async fn who_took_which_way_to_the_same_stage() {
     let first = [way(0, 1), way(1, 2), hand.clone()];
     assert_eq!(ways(&members[0], 1).await, first);
 
-    // ways are numbered again: those of before are found again, and what is gone is counted without a place
+    // The new version renumbers its transitions. Remaining ones are matched, and a removed one is counted without a place.
     let text = LINE.replace("      - { to: done, on: t.end }\n", "");
     assert_eq!(publish(&members[0], &text).await.version, 2);
     end("e", "t.pay").await;

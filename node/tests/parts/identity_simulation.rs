@@ -1,7 +1,7 @@
-//! Simulated worlds of identity: nodes restart, change their addresses and lose their disks, and copies of their folders are started,
-//! all by seed. There must be one cluster, whose nodes find one another and never admit a copy.
+//! Seeded simulations of node identity: nodes restart, change addresses and lose disks, and copies of their folders are
+//! started. There must be one cluster, whose nodes find each other and never admit a copy.
 //!
-//! `SOJOURN_SEEDS=1..2001` runs other seeds. Raft is not in these worlds: they change the catalog themselves.
+//! `SOJOURN_SEEDS=1..2001` runs other seeds. The simulations change the catalog directly, without Raft.
 
 mod process;
 
@@ -10,7 +10,7 @@ use sojourn_node::identity::founder::Obstacle;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// After a fault, everything is in order within this time. It holds several beats, so a copy from before it is recognised.
+/// The time allowed for recovering from a fault. It spans several beats, so that an earlier copy is recognised.
 const SETTLED_AFTER: Duration = Duration::from_secs(25);
 
 struct World {
@@ -131,7 +131,7 @@ impl World {
         }
     }
 
-    /// All nodes come back elsewhere, some where others were; `--join` names one of them.
+    /// Restarts all nodes at new addresses, some of which others had. `--join` names one of them.
     async fn change_addresses(&mut self) {
         self.story += ", new addresses";
         let mut free = self.addresses();
@@ -241,7 +241,7 @@ impl World {
         for node in &self.nodes {
             node.folder.lock().listed.extend(change.clone());
         }
-        // that a node was removed is reported by the call for its status, which these worlds do not have
+        // A node learns of its removal through the status RPC, which is not simulated.
         self.copies.clear();
     }
 }

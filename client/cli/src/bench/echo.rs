@@ -84,7 +84,7 @@ impl echo_server::Echo for Echo {
     }
 }
 
-/// Serves until the standard input ends, which it does when the process that started this one is gone.
+/// Serves until stdin closes, which happens when the parent process exits.
 pub(super) async fn serve(output: &mut Output) -> Result<Exit, CliError> {
     let (address, server) = start().await?;
     output.data(format_args!("http://{address}"));
@@ -99,7 +99,7 @@ pub(super) async fn serve(output: &mut Output) -> Result<Exit, CliError> {
     }
 }
 
-/// Binds a free port and gives the future that serves it.
+/// Binds a free port and returns the future that serves it.
 pub(super) async fn start() -> Result<
     (
         std::net::SocketAddr,
@@ -126,7 +126,7 @@ pub(super) async fn start() -> Result<
     }))
 }
 
-/// An echo in a child process; it ends with this value.
+/// An echo server in a child process, which is killed on drop.
 pub(super) struct Child {
     pub url: String,
     pub pid: Option<u32>,
@@ -135,7 +135,7 @@ pub(super) struct Child {
 }
 
 impl Child {
-    /// One that runs already.
+    /// Uses an echo server that is already running.
     pub fn elsewhere(url: &str) -> Child {
         Child {
             url: url.to_owned(),
@@ -144,7 +144,7 @@ impl Child {
         }
     }
 
-    /// Starts this same program as an echo.
+    /// Starts the current executable as an echo server.
     pub async fn start() -> Result<Child, CliError> {
         let failed = |e: &dyn std::fmt::Display| {
             CliError::no(format!(

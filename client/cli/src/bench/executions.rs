@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 use std::time::Instant;
 use tokio::task::JoinSet;
 
-/// Signals without an answer on each connection.
+/// The maximum number of signals in flight per connection.
 const AHEAD: usize = 2_048;
 
 pub(super) async fn run(
@@ -35,7 +35,7 @@ pub(super) async fn run(
     let began = Instant::now();
     let mut senders: JoinSet<Result<u64, CliError>> = JoinSet::new();
     for place in 0..args.connections {
-        // a connection and a stream of its own for each
+        // Each client has its own connection and stream.
         let client = global.client().await?.with_deadline(DEADLINE_MAX);
         let (args, run, bar) = (args.clone(), run.clone(), bar.clone());
         senders.spawn(async move { start(&client, &args, &run, place, bar.as_ref()).await });
@@ -92,7 +92,7 @@ pub(super) async fn run(
     })
 }
 
-/// The executions of one connection: every n-th, n being how many connections there are.
+/// Starts one connection's share of the executions: every nth, for n connections.
 async fn start(
     client: &Client,
     args: &ExecutionsArgs,

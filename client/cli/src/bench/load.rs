@@ -17,20 +17,18 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tonic::Status;
 
-/// Signals of an open loop that may be without an answer; a server that falls this far behind slows the sender, and the
-/// latencies, which count from the intended start, say so.
+/// The maximum number of signals in flight in an open loop. Beyond it, the sender slows down. Latencies still show the delay,
+/// because they are measured from the scheduled start.
 const OPEN_MAX: usize = 20_000;
-/// How long the last answers are waited for.
+/// How long to wait for outstanding responses at the end of a run.
 const LAST_ANSWERS: Duration = Duration::from_secs(10);
 
-/// Who is measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Target {
     Server,
     Echo,
 }
 
-/// What is sent.
 #[derive(Clone, Debug)]
 pub(super) struct Load {
     pub workspace: String,
@@ -45,12 +43,10 @@ pub(super) struct Load {
     pub open: Option<u64>,
 }
 
-/// The name of a customer.
 pub(super) fn customer(run: &str, number: usize) -> String {
     format!("{run}-{number}")
 }
 
-/// A signal of the load.
 pub(super) fn signal(load: &Load, customer_number: usize, kind: &str, id: String) -> v1::Signal {
     v1::Signal {
         id,
@@ -65,7 +61,7 @@ pub(super) fn signal(load: &Load, customer_number: usize, kind: &str, id: String
     }
 }
 
-/// The connections to one target: of a cluster, some to each node that owns something.
+/// The connections to one target. For a cluster, there are some to each node that owns a shard.
 pub(super) struct Connections {
     target: Target,
     nodes: Vec<(Address, Vec<Channel>)>,
@@ -74,22 +70,22 @@ pub(super) struct Connections {
     next_id: Arc<AtomicU64>,
 }
 
-/// Which customers belong to which node while a run lasts.
+/// The assignment of customers to nodes, fixed for one run.
 struct Shares {
-    /// By customer, the place of its node among the nodes.
+    /// The index of each customer's node.
     node: Vec<usize>,
-    /// By node, its customers.
+    /// Each node's customers.
     customers: Vec<Vec<usize>>,
 }
 
 impl Connections {
-    /// To one server.
+    /// Connects to a single server.
     pub async fn open(target: Target, url: &str, count: usize) -> Result<Connections, CliError> {
         Connections::to(target, vec![url.into()], count, None).await
     }
 
-    /// To the cluster of a client, so that each signal goes straight to the owner of its customer; to the server that the
-    /// client speaks to, when that knows of no cluster.
+    /// Connects to the client's cluster, so that each signal goes straight to its customer's owner. Falls back to the client's
+    /// server if that reports no topology.
     pub async fn of_cluster(client: &Client, count: usize) -> Result<Connections, CliError> {
         let view = client.nodes().view();
         let mut addresses: Vec<Address> = view.owning().into_iter().cloned().collect();
@@ -128,7 +124,7 @@ impl Connections {
         })
     }
 
-    /// Where the customers of a load are now. A customer of whom that is not known goes to any node: nodes forward.
+    /// Assigns customers to their current owners. If the owner is unknown, any node will forward the signal.
     fn shares(&self, load: &Load) -> Shares {
         let view = self.cluster.as_ref().map(|c| c.nodes().view());
         let count = self.nodes.len();
@@ -208,13 +204,13 @@ impl Connections {
         let first = Instant::now();
         let begin = first + load.warm_up;
         let end = begin + load.measured;
-        // what each call gives is small: a `Run` has a histogram, and to make and add one costs more than the call
+        // Calls return only their latency, because creating and merging a `Run`'s histogram costs more than the call.
         let mut calls: JoinSet<Option<Result<Duration, String>>> = JoinSet::new();
         let mut all = Run::new();
         let count = |all: &mut Run, done| match done {
             Ok(Some(Ok(latency))) => all.answered(latency),
             Ok(Some(Err(error))) => all.failed(error),
-            // begun in the warm-up
+            // The call started during the warm-up.
             Ok(None) => {}
             Err(e) => all.failed(format!("a call failed: {e}")),
         };
@@ -256,11 +252,11 @@ impl Connections {
         all
     }
 
-    /// Closed or open loop, by streams: one on each connection, the signals shared out among them.
+    /// Runs a closed or open loop, dividing the signals among one stream per connection.
     async fn streams(&self, load: &Load) -> Run {
         let shares = self.shares(load);
         let customers: Vec<Arc<Vec<usize>>> = shares.customers.into_iter().map(Arc::new).collect();
-        // first one of each node, then the second of each, so that few in flight still reach every node
+        // Interleave the nodes' connections, so that even a low concurrency reaches every node.
         let mut places: Vec<(usize, Channel)> = Vec::new();
         for round in 0.. {
             let before = places.len();
@@ -277,7 +273,7 @@ impl Connections {
         }
         places.truncate(load.in_flight);
         let count = places.len();
-        // of each node, how many virtual clients and streams share its customers
+        // The numbers of virtual clients and streams that share a node's customers.
         let of_node = |node: usize| {
             let streams = places.iter().enumerate().filter(|(_, (n, _))| *n == node);
             let streams: Vec<usize> = streams.map(|(place, _)| place).collect();
@@ -335,8 +331,7 @@ fn joined(all: &mut Run, done: Result<Run, tokio::task::JoinError>) {
     }
 }
 
-/// Which customer a virtual client sends for next: its own ones in turn, so that no two send for one at once as long as
-/// there are more customers than virtual clients.
+/// Cycles through a virtual client's customers. Clients share no customers unless they outnumber them.
 struct Turn {
     slot: usize,
     at: usize,
@@ -345,7 +340,7 @@ struct Turn {
 }
 
 impl Turn {
-    /// One of `step` that share so many customers, at least one.
+    /// Client number `slot` of `step`. There must be at least one customer.
     fn new(slot: usize, step: usize, customers: usize) -> Turn {
         Turn {
             slot: slot % customers,
@@ -430,7 +425,7 @@ mod tests {
             measured: Duration::from_millis(50),
             open: None,
         };
-        // a real server's service is not there: every call is counted as an error, none as an answer
+        // The echo server lacks the real service, so every call must count as an error.
         let (address, server) = echo::start().await.expect("a port is free");
         let server = tokio::spawn(server);
         let wrong = Connections::open(Target::Server, &format!("http://{address}"), 1)

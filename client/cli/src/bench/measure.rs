@@ -8,13 +8,12 @@ use std::time::Duration;
 /// Clock ticks per second in `/proc/<pid>/stat`: 100 on every Linux (USER_HZ is part of its interface).
 const TICKS: f64 = 100.0;
 
-/// One run.
 #[derive(Clone, Debug)]
 pub(super) struct Run {
     /// In microseconds.
     pub latencies: Histogram<u64>,
     pub errors: u64,
-    /// The first of them.
+    /// The first error.
     pub error: Option<String>,
     pub elapsed: Duration,
     /// CPU seconds of the process measured.
@@ -44,7 +43,7 @@ impl Run {
     }
 
     pub fn merge(&mut self, other: Run) {
-        // both were made by `histogram`, so the one fits into the other
+        // Cannot fail, because both histograms have the same bounds.
         let _ = self.latencies.add(&other.latencies);
         self.errors += other.errors;
         if self.error.is_none() {
@@ -66,7 +65,7 @@ impl Run {
     }
 }
 
-/// From 1 µs to a minute, three digits.
+/// Covers 1 µs to one minute, with three significant digits.
 fn histogram() -> Histogram<u64> {
     #[allow(
         clippy::expect_used,
@@ -75,7 +74,7 @@ fn histogram() -> Histogram<u64> {
     Histogram::new_with_bounds(1, 60_000_000, 3).expect("the bounds are valid")
 }
 
-/// Several runs of one thing: the rate is the median, the latencies are those of all together.
+/// Repeated runs of one measurement, which report the median rate and the pooled latencies.
 #[derive(Clone, Debug)]
 pub(super) struct Rounds {
     pub rate: f64,
@@ -101,7 +100,7 @@ impl Rounds {
     }
 }
 
-/// The one in the middle, or the mean of the two; 0 of none.
+/// Returns 0 for an empty slice.
 pub(super) fn median(values: &[f64]) -> f64 {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
@@ -115,7 +114,7 @@ pub(super) fn median(values: &[f64]) -> f64 {
 /// CPU seconds that a process has used so far.
 pub(super) fn cpu(pid: u32) -> Result<f64, CliError> {
     let text = read(pid, "stat")?;
-    // the name in parentheses may hold spaces: count from behind it; utime and stime are fields 14 and 15
+    // The name in parentheses may contain spaces, so count from its end. utime and stime are fields 14 and 15.
     let fields = text.rsplit_once(')').map_or("", |(_, rest)| rest);
     let ticks = |place: usize| {
         fields
@@ -132,7 +131,7 @@ pub(super) fn cpu(pid: u32) -> Result<f64, CliError> {
     }
 }
 
-/// Bytes of memory that a process has now.
+/// A process's current memory use, in bytes.
 pub(super) fn memory(pid: u32) -> Result<u64, CliError> {
     let text = read(pid, "status")?;
     let line = text.lines().find_map(|l| l.strip_prefix("VmRSS:"));

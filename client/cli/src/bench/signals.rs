@@ -12,9 +12,9 @@ use sojourn_sdk::{Client, DEADLINE_MAX, Outcome, Signal};
 use std::collections::VecDeque;
 use std::time::Duration;
 
-/// What was measured with one number in flight.
+/// The results at one concurrency level.
 struct Measured {
-    /// How many were under way; `None` in an open loop, where that follows from the rate.
+    /// `None` in an open loop, where concurrency depends on the rate.
     in_flight: Option<usize>,
     echo: Option<Rounds>,
     server: Rounds,
@@ -115,7 +115,7 @@ async fn one(connections: &Connections, load: &Load, pid: Option<u32>) -> Result
     let before = cpu(pid)?;
     let mut run = connections.run(load).await;
     if let (Some(before), Some(after)) = (before, cpu(pid)?) {
-        // the warm-up is in the CPU time but not among the answers: its share is taken off
+        // The response count excludes the warm-up, so scale the CPU time to match.
         let share = load.measured.as_secs_f64() / (load.measured + load.warm_up).as_secs_f64();
         run.cpu = Some((after - before) * share);
     }

@@ -7,12 +7,11 @@ use sojourn_proto::v1;
 use sojourn_sdk::Client;
 use std::time::{Duration, Instant};
 
-/// How often it is asked.
 const EVERY: Duration = Duration::from_secs(1);
-/// How long no node may answer before following is given up.
+/// How long to keep polling while no node responds.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Asks for the status in turns, and tolerates that no node answers for a while.
+/// Polls the status, tolerating brief outages.
 struct Follower<'a> {
     client: &'a Client,
     ticks: tokio::time::Interval,
@@ -52,7 +51,7 @@ impl Follower<'_> {
     }
 }
 
-/// Shows what changes until Ctrl-C ends it.
+/// Prints status changes until the user presses Ctrl-C.
 pub(super) async fn watch(client: &Client, output: &mut Output) -> Result<Exit, CliError> {
     let mut follower = Follower::new(client);
     let mut last: Option<v1::ClusterStatus> = None;
@@ -106,7 +105,7 @@ pub(super) async fn change(
         let status = follower.next(output).await?;
         change = match status.change {
             Some(now) if now.id == id => now,
-            // the node that answered has not heard of ours, or has heard of a later one: which, only time can tell
+            // The responding node may not know of our change yet, or may know of a later one. The start times tell which.
             Some(later) if later.begun_at > change.begun_at => {
                 return Err(CliError::new(
                     Exit::Unknown,

@@ -10,7 +10,7 @@ fn since(us: i64) -> Value {
     time(Some(us).filter(|us| *us != 0))
 }
 
-/// A word; the empty text means none.
+/// An empty string becomes null.
 fn word(text: &str) -> Value {
     if text.is_empty() {
         Value::Null

@@ -53,12 +53,12 @@ pub(super) fn change_state(state: i32) -> &'static str {
     }
 }
 
-/// Whose view it is: `as node 2 sees it, 2026-11-22T12:00:03Z`.
+/// The source of a status: `as node 2 sees it, 2026-11-22T12:00:03Z`.
 pub(super) fn whose(status: &v1::ClusterStatus) -> String {
     format!("as node {} sees it, {}", status.node, second(status.at))
 }
 
-/// What is wrong with a shard, each in words; none when all is well.
+/// Describes each of a shard's problems.
 pub(super) fn troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<String> {
     let mut troubles = replica_troubles(status, shard);
     if shard.owner == 0 {
@@ -81,7 +81,7 @@ fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<
             list(&shard.layout)
         ));
     }
-    // the voters that the group has now; while they are not known, those that it should have
+    // Use the current voters, or the planned ones if those are unknown.
     let counted = if voters.is_empty() { &layout } else { &voters };
     let mut missing = Vec::new();
     for node in counted {
@@ -114,7 +114,7 @@ fn replica_troubles(status: &v1::ClusterStatus, shard: &v1::ShardStatus) -> Vec<
     troubles
 }
 
-/// The whole, and of the shards only those in trouble.
+/// Summarises the cluster, listing only the shards that have problems.
 pub(super) fn status(status: &v1::ClusterStatus) -> String {
     let mut text = format!(
         "cluster {} {}\nlayout {}; the catalog is owned by {}, at {}, voters {}\n\n{}\n\n",
@@ -151,7 +151,7 @@ pub(super) fn status(status: &v1::ClusterStatus) -> String {
     text
 }
 
-/// The nodes; `full`: with their addresses.
+/// The table of nodes. `full` adds their addresses.
 pub(super) fn nodes(status: &v1::ClusterStatus, full: bool) -> Table {
     let mut columns = vec![
         ("node", Align::Right),
@@ -211,7 +211,7 @@ pub(super) fn nodes(status: &v1::ClusterStatus, full: bool) -> Table {
     table
 }
 
-/// `yes`, or since when not and why.
+/// `yes`, or since when and why the node has been unreachable.
 fn reach(node: &v1::NodeStatus) -> String {
     if node.reachable {
         let text = match (node.disk_stalled, node.cut_off) {
@@ -232,7 +232,7 @@ fn reach(node: &v1::NodeStatus) -> String {
     text
 }
 
-/// Every shard, a row for each replica of it.
+/// A table with one row per replica.
 pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
     let mut table = Table::new(&[
         ("shard", Align::Right),
@@ -299,7 +299,7 @@ pub(super) fn shards(status: &v1::ClusterStatus) -> Table {
     table
 }
 
-/// `drain 2, remove 3`, or what no wish means.
+/// Describes requested changes, as in `drain 2, remove 3`. An empty list is a rebalance.
 fn wishes(wishes: &[v1::Wish]) -> String {
     use v1::wish::Wish as W;
     if wishes.is_empty() {
@@ -364,7 +364,7 @@ fn step(step: &v1::StepStatus) -> String {
     }
 }
 
-/// How far a change is, in one line.
+/// A change's progress, in one line.
 pub(super) fn progress(change: &v1::Change) -> String {
     let mut text = format!(
         "{}: {} of {} moves done",
@@ -486,7 +486,7 @@ pub(super) fn verify(answer: &v1::VerifyResponse) -> Table {
     table
 }
 
-/// Whether the replicas of a shard agree. One that was not heard is not the same as one that differs.
+/// Whether a shard's replicas agree. A replica that did not respond does not count as differing.
 fn word(shard: &v1::ShardVerdict) -> &'static str {
     let hashes: BTreeSet<&str> = shard
         .replicas
@@ -503,7 +503,7 @@ fn word(shard: &v1::ShardVerdict) -> &'static str {
     }
 }
 
-/// The whole verdict in a line.
+/// Summarises a verification in one line.
 pub(super) fn verdict(answer: &v1::VerifyResponse) -> String {
     let total = answer.shards.len();
     if answer.equal {
@@ -520,7 +520,7 @@ pub(super) fn verdict(answer: &v1::VerifyResponse) -> String {
     )
 }
 
-/// What is otherwise than it was, a line each.
+/// One line for each difference between two statuses.
 pub(super) fn differences(old: &v1::ClusterStatus, new: &v1::ClusterStatus) -> Vec<String> {
     let mut lines = Vec::new();
     if old.catalog_owner != new.catalog_owner {

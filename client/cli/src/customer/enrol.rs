@@ -171,7 +171,7 @@ async fn read(
     output: &mut Output,
 ) -> Result<v1::ReadAudienceResponse, CliError> {
     args.consent.answers()?;
-    // An earlier release would ignore these without a word.
+    // An earlier release would silently ignore these.
     if args.record_opt_outs
         || args.sheet.is_some()
         || args

@@ -177,7 +177,7 @@ pub(super) fn why_text(why: &v1::WhyResponse) -> String {
         lines.push(String::new());
         lines.push(format!("{title}:"));
         for way in ways {
-            // the sentence says where the way leads, unless the server has none to say
+            // The server's description usually names the target stage already.
             lines.push(if way.text.contains(&way.to) {
                 format!("  {}", way.text)
             } else {

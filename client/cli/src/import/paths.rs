@@ -54,7 +54,7 @@ fn types(files: &[PathBuf], mapping: &ReadSettings) -> Result<BTreeSet<String>, 
         }
         let mut reader = mapping.open(path)?;
         while let Ok(Some(row)) = reader.next_row() {
-            // a row whose type cannot be one fails when it is sent, and no other with it
+            // A row with an invalid type fails when it is sent, without affecting the others.
             if let Ok(signal) = row.signal
                 && is_name(signal.kind())
                 && !types.contains(signal.kind())

@@ -23,7 +23,7 @@ pub(super) enum Order {
     Time,
 }
 
-/// Files whose rows are sent as one sequence: one file, or several whose rows belong between one another.
+/// Files whose rows are sent as one sequence: one file, or several whose rows must be interleaved.
 pub(super) struct Batch {
     pub files: Vec<PathBuf>,
     pub by_time: bool,
@@ -33,7 +33,7 @@ pub(super) struct Batch {
     pub seen: bool,
 }
 
-/// What was seen of one file.
+/// The result of scanning one file.
 struct FileSurvey {
     path: PathBuf,
     backward: u64,
@@ -41,7 +41,7 @@ struct FileSurvey {
     latest: Option<i64>,
 }
 
-/// Which files are sent together, in which order, and what is to be reported of it.
+/// Decides which files are sent together and in which order, and reports on that.
 pub(super) fn plan(
     args: &ImportArgs,
     mapping: &ReadSettings,
@@ -88,7 +88,7 @@ pub(super) fn plan(
     for path in files {
         seen.push(look(path, mapping, people, titles, old, output)?);
     }
-    // files go by their first rows, also when the shell has put april before march
+    // Sort files by their earliest rows, since the shell puts `april` before `march`.
     seen.sort_by_key(|file| file.earliest);
     let mut across = Course::of(people.cloned());
     if seen
@@ -134,7 +134,7 @@ pub(super) fn plan(
     Ok(batches)
 }
 
-/// Reads a file to its end, or to where it is broken: that is reported when its rows are sent.
+/// Scans a file up to its end or its first read error, which is reported later, when the rows are sent.
 fn look(
     path: &Path,
     mapping: &ReadSettings,
@@ -193,7 +193,7 @@ fn follow(
 }
 
 impl Batch {
-    /// Opens the files. A file that is sent as it is is read while its rows are sent.
+    /// Opens the files. A file that needs no sorting is streamed.
     pub async fn open(
         &self,
         mapping: &ReadSettings,

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// Shows how far a file is.
 pub(crate) struct Progress {
     bar: Option<ProgressBar>,
     began: Instant,
@@ -14,7 +13,7 @@ pub(crate) struct Progress {
 }
 
 impl Progress {
-    /// A bar over the bytes of the file where its size is known, else a count.
+    /// Shows a bar if the file's size is known, and otherwise only a count.
     pub fn new(visible: bool, name: &str, size: Option<u64>, read: Arc<AtomicU64>) -> Progress {
         let bar = visible.then(|| {
             let (bar, template) = match size {
@@ -39,7 +38,7 @@ impl Progress {
         }
     }
 
-    /// One more row has its answer.
+    /// Counts a completed row.
     pub fn row(&mut self) {
         self.rows += 1;
         if let Some(bar) = &self.bar
@@ -59,12 +58,11 @@ impl Progress {
         self.rows
     }
 
-    /// How long this run has taken.
     pub fn elapsed(&self) -> Duration {
         self.began.elapsed()
     }
 
-    /// Takes the bar away.
+    /// Clears the bar.
     pub fn end(&self) {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();

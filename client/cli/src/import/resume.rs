@@ -8,37 +8,35 @@ use sha2::Digest as _;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-/// How many bytes of the data, from its start, are looked at to know it again.
+/// How many leading bytes are hashed to recognise the file.
 const LOOKED_AT: u64 = 1 << 20;
 
-/// The state of an import.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct State {
     /// The format of this file.
     pub format: u32,
-    /// To know the data again: its size and a hash of its beginning.
+    /// The file is recognised by its size and a hash of its first bytes.
     pub size: u64,
     pub beginning: String,
-    /// The mapping, the workspace: other ones make other signals.
+    /// Identifies the mapping and the workspace, since changing either produces different signals.
     pub mapping: String,
     pub workspace: String,
-    /// The cluster that has the rows; empty when no server named it, as those before 2026-12-17 did not ask.
+    /// The ID of the cluster that received the rows. Empty if it is unknown, as in older state files.
     #[serde(default)]
     pub cluster: String,
-    /// Whether rows are sent in the order of their times, and counted so.
+    /// Whether rows are sent and counted in time order.
     #[serde(default)]
     pub by_time: bool,
     /// Whether this is a history import, which sends the rows customer by customer.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub history: bool,
-    /// Every row up to this one has its answer.
+    /// The number of leading rows that are complete.
     pub rows: u64,
-    /// What became of them.
+    /// The results of those rows.
     pub summary: Summary,
 }
 
-/// A state file.
 #[derive(Debug)]
 pub(super) struct Resume {
     data: PathBuf,
@@ -47,8 +45,7 @@ pub(super) struct Resume {
 }
 
 impl Resume {
-    /// Reads the saved progress, or begins a new state. `given`: the file that the user named; otherwise the one
-    /// beside the data.
+    /// Loads the saved progress, or starts afresh. The state file is `given`, or by default next to the data.
     pub fn open(
         data: &Path,
         given: Option<&Path>,
@@ -132,7 +129,7 @@ impl Resume {
         }
     }
 
-    /// Writes the progress of the import; a reader sees the old state or the new.
+    /// Saves the progress atomically.
     pub fn save(&self) -> Result<(), CliError> {
         let text = serde_json::to_string(&self.state).map_err(|e| {
             CliError::new(
@@ -151,7 +148,7 @@ impl Resume {
             })
     }
 
-    /// The import is complete: there is nothing to go on with.
+    /// Deletes the state file once the import is complete.
     pub fn forget(&self) -> Result<(), CliError> {
         match std::fs::remove_file(&self.path) {
             Err(e) if e.kind() != std::io::ErrorKind::NotFound => Err(CliError::no(format!(
@@ -163,12 +160,10 @@ impl Resume {
         }
     }
 
-    /// The file that is imported.
     pub fn data(&self) -> &Path {
         &self.data
     }
 
-    /// Where the state lies.
     pub fn path(&self) -> &Path {
         &self.path
     }

@@ -1,4 +1,4 @@
-//! Hands rows to the SDK and takes their answers in the same order.
+//! Passes rows to the SDK and collects their results in the same order.
 
 use super::linked::to_sdk;
 use super::progress::Progress;
@@ -14,15 +14,15 @@ use sojourn_sdk::{Client, Code, Identifier, Outcome, Pending, Signal};
 use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-/// Rows read ahead of the answers: more than the stream's window, so that it is full although of each customer only one
-/// signal is under way.
+/// The maximum number of pending rows. It exceeds the stream's window, so that the window stays full even though each customer
+/// has only one signal in flight.
 const AHEAD: usize = 8_192;
-/// Bytes of them: less than the SDK holds, so that handing over never waits.
+/// The maximum size of the pending rows. It is below the SDK's limit, so enqueuing never blocks.
 const AHEAD_BYTES: usize = 32 << 20;
 /// How often the progress of the import is saved.
 const SAVE_EVERY: Duration = Duration::from_secs(1);
 
-/// A row on its way.
+/// A row that is awaiting its result.
 struct Row {
     file: usize,
     place: u64,
@@ -41,8 +41,8 @@ enum Answer {
     Bad(RowError),
 }
 
-/// No deadline for the single signal: the import has a patience of its own, and a signal given up while the next of its
-/// customer still goes would turn their order round.
+/// Signals have no effective deadline, because the import has its own timeout. Abandoning a signal while the customer's next
+/// one is still sent could reorder them.
 fn far() -> Instant {
     Instant::now() + Duration::from_secs(365 * 86_400)
 }
@@ -87,7 +87,7 @@ impl Rows<'_> {
                 match source.next_row() {
                     Ok(None) => more = false,
                     Err(e) => {
-                        // what is under way is still waited for below; the file itself cannot be read on
+                        // The rest of the file is unreadable, but wait for the rows in flight.
                         let end = self.drain(&mut ahead, progress).await;
                         return match end {
                             End::Complete => End::Stopped(CliError::no(e)),
@@ -134,7 +134,7 @@ impl Rows<'_> {
                         });
                     }
                 }
-                // a server that answers is read from as soon as it does, not when 8,192 rows have been read
+                // Collect results as they arrive, instead of waiting until 8,192 rows are pending.
                 if ahead.len().is_multiple_of(256) {
                     tokio::task::yield_now().await;
                 }
@@ -212,7 +212,7 @@ impl Rows<'_> {
         }
     }
 
-    /// Waits for the answer of the next row in the order of the file, and counts it.
+    /// Waits for a row's result and counts it.
     async fn take(&mut self, row: Row) -> Result<(), CliError> {
         let failed = |error: RowError| Failed {
             row: row.number,
@@ -252,7 +252,7 @@ impl Rows<'_> {
                             message: error.to_string(),
                         }))
                     }
-                    // the import stops in order: this row and those behind it are sent again next time
+                    // Stop cleanly. The next run resends this row and all later ones.
                     Ok(Outcome::Unknown(error)) | Err(error) => {
                         let mut trouble = CliError::from(error);
                         trouble.text = format!("row {}: {}", row.number, trouble.text);

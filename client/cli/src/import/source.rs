@@ -9,17 +9,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 pub(super) enum Source {
-    /// With what is seen of the order of its rows, where nobody has looked at them before.
+    /// A streamed file. Its row order is tracked here unless it was scanned in advance.
     File(Box<Reader>, Option<Course>),
     Rows(Box<Rows>),
 }
 
-/// Rows in the order of their times.
+/// Rows sorted by time.
 pub(super) struct Rows {
     rows: Spooled,
     total: u64,
     taken: Arc<AtomicU64>,
-    /// What ended the reading of a file before its end.
+    /// The error that cut a file short.
     broken: Option<String>,
     /// Whether the rows are history. They are then grouped by customer.
     history: bool,
@@ -71,11 +71,11 @@ impl Rows {
     }
 }
 
-/// A row, and where it stands.
+/// A row and its position.
 pub(super) struct Next {
-    /// Of which file, from 0.
+    /// The file's index.
     pub file: usize,
-    /// Which one it is of those that are sent, from 1: where to go on after a break.
+    /// The row's position in sending order, from 1, which is used for resuming.
     pub place: u64,
     pub row: Row,
     /// Further identifiers whose history ends with this row. A conflict may have kept their customers separate.
@@ -102,7 +102,6 @@ impl Source {
         }))
     }
 
-    /// The next row; `None` at the end.
     pub fn next_row(&mut self) -> Result<Option<Next>, String> {
         let rows = match self {
             Source::File(reader, course) => {
@@ -132,7 +131,7 @@ impl Source {
         }
     }
 
-    /// Passes over the first rows; fewer at the end.
+    /// Skips `count` rows, or fewer if the input ends first.
     pub fn skip_rows(&mut self, count: u64) -> Result<u64, String> {
         if let Source::File(reader, _) = self {
             return reader.skip_rows(count);
@@ -145,7 +144,7 @@ impl Source {
         Ok(count)
     }
 
-    /// How much there is, and a counter of what was read of it.
+    /// The total size, if known, and a counter of how much has been read.
     pub fn extent(&self) -> (Option<u64>, Arc<AtomicU64>) {
         match self {
             Source::File(reader, _) => (reader.size(), reader.counter()),
@@ -153,7 +152,7 @@ impl Source {
         }
     }
 
-    /// What the user should know of how the rows were read, where nobody has looked at them before.
+    /// Warnings about rows that were not scanned in advance.
     pub fn notes(&self) -> Vec<String> {
         let Source::File(reader, Some(course)) = self else {
             return Vec::new();

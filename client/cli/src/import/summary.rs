@@ -5,7 +5,7 @@ use crate::table::{Align, Table};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
-/// Rows that failed and are shown in full.
+/// The maximum number of failed rows to show.
 const SHOWN: usize = 10;
 
 /// The order of the table's rows. Other results come last.
@@ -29,7 +29,7 @@ pub(crate) struct Summary {
     fates: BTreeMap<String, u64>,
     /// Rows by what the signal did when it was first decided.
     first: BTreeMap<String, u64>,
-    /// Duplicates that say something else than the signal whose id they have.
+    /// Duplicates whose content differs from the original signal's.
     #[serde(default)]
     differ: u64,
     /// Rows that concerned no execution, but were added to their customers' history.
@@ -37,7 +37,7 @@ pub(crate) struct Summary {
     kept: u64,
     /// Rows that got no receipt.
     failed: u64,
-    /// The first of them.
+    /// The first few failed rows.
     failures: Vec<Failed>,
 }
 
@@ -51,7 +51,7 @@ pub(crate) struct Failed {
 }
 
 impl Summary {
-    /// A row with a receipt.
+    /// Counts a row that got a receipt.
     pub fn done(&mut self, fate: &str, first: &str) {
         let count = |map: &mut BTreeMap<String, u64>, key: &str| match map.get_mut(key) {
             Some(count) => *count += 1,
@@ -78,10 +78,10 @@ impl Summary {
         self.kept
     }
 
-    /// A row without.
+    /// Counts a row that got no receipt.
     pub fn failed(&mut self, failed: Failed) {
         self.failed += 1;
-        // the first rows of the file, in whichever order they are taken
+        // Keep the failures that come first in the file, regardless of sending order.
         let at = self.failures.partition_point(|f| f.row <= failed.row);
         self.failures.insert(at, failed);
         self.failures.truncate(SHOWN);
@@ -102,7 +102,6 @@ impl Summary {
         self.failures.truncate(SHOWN);
     }
 
-    /// All rows.
     pub fn rows(&self) -> u64 {
         self.fates.values().sum::<u64>() + self.failed
     }
@@ -112,13 +111,13 @@ impl Summary {
         self.failed
     }
 
-    /// Whether there are signals, and none was of anybody in a journey.
+    /// Whether signals were processed, but none concerned an execution.
     pub fn concerned_nobody(&self) -> bool {
         let nobody = self.fates.get("no_match").copied().unwrap_or_default();
         nobody > 0 && nobody == self.rows()
     }
 
-    /// For programs. `fates` and `failed` add up to `rows`, and so do `first_fates` and `failed`.
+    /// `fates` and `failed` add up to `rows`, and so do `first_fates` and `failed`.
     pub fn json(&self) -> Value {
         let full = |map: &BTreeMap<String, u64>| -> serde_json::Map<String, Value> {
             let order = ORDER
@@ -144,7 +143,7 @@ impl Summary {
         })
     }
 
-    /// As text: a table that adds up, and what failed. Where there are duplicates, their first fates too.
+    /// A table of results, followed by the failures. If there are duplicates, it shows their original fates too.
     pub fn text(&self) -> String {
         let duplicates = self.fates.get("duplicate").copied().unwrap_or_default() > 0;
         let mut columns = vec![("fate", Align::Left), ("rows", Align::Right)];

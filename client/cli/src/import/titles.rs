@@ -16,7 +16,7 @@ pub(super) async fn assign_types(
     files: &[PathBuf],
 ) -> Result<(), CliError> {
     let activities = settings.activities(files);
-    // A token that may only send signals, or an older server, leaves the files to themselves.
+    // With a send-only token or an older server, types are assigned from the files alone.
     let is_unavailable = |error: &Error| matches!(error.code(), Code::Denied | Code::Unsupported);
     let titles = match client.titles().await {
         Ok(titles) => titles,
@@ -68,7 +68,7 @@ impl Titles {
         }
     }
 
-    /// Tells the server those that it has not heard. Signals do without them.
+    /// Saves the titles that the server lacks. The import does not depend on this.
     pub async fn tell(&mut self, client: &Client, output: &mut Output) {
         if self.uploaded == self.all.len() {
             return;

@@ -165,7 +165,7 @@ async fn put(args: &PutArgs, global: &GlobalOpts, output: &mut Output) -> Result
     }
 }
 
-/// What a text names behind this key; it may have errors elsewhere.
+/// Extracts a key's value from a definition that may be otherwise invalid.
 pub(crate) fn named(key: &str, text: &str) -> Option<String> {
     let line = text.lines().find_map(|l| l.strip_prefix(key))?;
     let name = line.split('#').next()?.trim().trim_matches(['"', '\'']);

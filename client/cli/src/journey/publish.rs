@@ -50,7 +50,7 @@ pub(super) async fn run(
     let text = read(&args.file)?;
     let client = global.client().await?;
     let file = args.file.display().to_string();
-    // validated first: the answer of a publish that is refused has no lines and columns
+    // Validate first, because the errors from publishing have no line and column numbers.
     let checked = client.validate(&text).await.map_err(CliError::reading)?;
     tell_wire(&file, &checked.problems, output);
     if !checked.valid {

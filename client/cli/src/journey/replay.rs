@@ -138,7 +138,7 @@ fn ended(outcome: &v1::OutcomeReport) -> String {
     }
 }
 
-/// The same figures of both, by name; several of one name are added up.
+/// Pairs two sets of counts by name, adding up counts that share a name.
 fn beside(
     live: &v1::ReplayReport,
     text: &v1::ReplayReport,

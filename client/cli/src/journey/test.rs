@@ -21,7 +21,7 @@ pub struct TestArgs {
     audience: Vec<PathBuf>,
 }
 
-/// The journey that a test file tests, by the names.
+/// Finds a test file's journey from the file names.
 fn tested(file: &Path) -> Result<PathBuf, CliError> {
     let name = file
         .file_name()

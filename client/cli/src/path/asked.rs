@@ -97,9 +97,9 @@ pub(super) enum Ages {
 /// Which reports a command needs.
 pub(super) struct Wanted<'a> {
     pub names: &'a str,
-    /// How many variants are listed, whatever the configuration says.
+    /// Overrides the configured number of variants to list.
     pub top: Option<usize>,
-    /// The same of customers.
+    /// Overrides the configured number of customers to list.
     pub cases: Option<usize>,
 }
 
@@ -118,7 +118,7 @@ fn query(config: Value) -> Result<Query, CliError> {
     query.map_err(|e| invalid(&e))
 }
 
-/// A log that was read from a file, as it is asked for.
+/// An event log loaded from a file for a query.
 pub(super) struct Opened {
     pub log: Log,
     pub query: Query,
@@ -220,7 +220,7 @@ impl LogArgs {
         }
     }
 
-    /// The same with the model.
+    /// The configuration, including the model.
     pub async fn asked(&self, global: &GlobalOpts) -> Result<Value, CliError> {
         let mut config = self.config(Ages::Resolved)?;
         if let Some(name) = &self.model {
@@ -378,7 +378,7 @@ pub(super) fn invalid(why: &dyn std::fmt::Display) -> CliError {
     CliError::usage(format!("the configuration is not valid: {why}"))
 }
 
-/// Conditions of a flag, each as JSON.
+/// Converts a flag's conditions to JSON.
 pub(super) fn conditions(flag: &str, texts: &[String]) -> Result<Vec<Value>, CliError> {
     let read = texts.iter().map(|text| {
         serde_json::from_str(text).map_err(|e| {
@@ -390,7 +390,7 @@ pub(super) fn conditions(flag: &str, texts: &[String]) -> Result<Vec<Value>, Cli
     read.collect()
 }
 
-/// What is in a key that takes one or several.
+/// Iterates over a setting that is either one value or a list.
 fn many(value: Value) -> impl Iterator<Item = Value> {
     let all = match value {
         Value::Null => Vec::new(),
@@ -405,7 +405,7 @@ fn text_of(path: &Path) -> Result<String, CliError> {
         .map_err(|e| CliError::usage(format!("{}: {e}", path.display())))
 }
 
-/// The ways of a journey, in a file or on the server.
+/// Builds a model from the transitions of a journey, in a file or on the server.
 async fn model(name: &str, global: &GlobalOpts) -> Result<Model, CliError> {
     let path = Path::new(name);
     let text = if path.is_file() {
@@ -475,7 +475,7 @@ async fn of_server(
     })
 }
 
-/// The configuration in a file, or under `config` in a file that has more.
+/// Reads a configuration, which is either the whole file or its `config` key.
 fn config(path: &Path) -> Result<Value, CliError> {
     let wrong = |why: &dyn std::fmt::Display| {
         CliError::usage(format!("the configuration {}: {why}", path.display()))

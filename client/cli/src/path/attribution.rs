@@ -73,7 +73,7 @@ fn open(file: &Path, flags: &MappingArgs) -> Result<(Reader, Columns), CliError>
     mapping.without_ids = true;
     mapping.format.get_or_insert(Format::Csv);
     let path = mapping.kind.get_or_insert_with(|| PATH.to_owned()).clone();
-    // rows are about nobody: it is the path that names them
+    // Rows have no customer, so the path serves as their identifier.
     mapping.customer = vec![Identifier::new(PATH, path)];
     let plain = |name: &str| name.strip_suffix(":number").unwrap_or(name).to_owned();
     let given = mapping.data.take();

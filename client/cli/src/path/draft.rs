@@ -85,7 +85,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// The proof in a sentence.
+/// Summarises the draft's test in one sentence.
 struct ProofText(Proof);
 
 impl std::fmt::Display for ProofText {

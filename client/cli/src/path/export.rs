@@ -119,7 +119,7 @@ pub(super) fn run(args: &ExportArgs, output: &mut Output) -> Result<(), CliError
         _ => write(next, outline, output),
     };
     match written {
-        // a reader that has gone (`| head`) needs nothing more
+        // A closed pipe (`| head`) is not an error.
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(failed(&error)),
         _ => Ok(()),
     }

@@ -19,7 +19,7 @@ pub enum GraphFormat {
     Dot,
 }
 
-/// A graph, and how many edges it lacks.
+/// A graph, and the number of omitted edges.
 pub(super) struct Graph {
     pub text: String,
     pub left_out: usize,
@@ -109,10 +109,10 @@ impl Writer {
         });
     }
 
-    /// Where all paths begin, or end.
+    /// Adds the start or end node.
     fn end(&mut self, name: &str) {
         self.lines.push(match self.format {
-            // a node must not be called `end` there
+            // `end` is a keyword in Mermaid.
             GraphFormat::Mermaid => format!("    {name}_((\"{name}\"))"),
             GraphFormat::Dot => format!("    {name} [shape=circle];"),
         });

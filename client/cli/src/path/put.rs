@@ -67,13 +67,12 @@ pub(super) async fn put(
     }
 }
 
-/// The draft of this name.
 pub(super) async fn get(client: &Client, name: &str) -> Result<DefinitionDraft, CliError> {
     let draft = client.paths_draft(name).await.map_err(CliError::reading)?;
     draft.ok_or_else(|| CliError::no(format!("path definition {name} has no draft")))
 }
 
-/// Deletes it, unless somebody saved another meanwhile.
+/// Deletes a draft, unless someone has saved a newer revision.
 pub(super) async fn delete(
     client: &Client,
     draft: &DefinitionDraft,

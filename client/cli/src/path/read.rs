@@ -18,13 +18,13 @@ use std::collections::{BTreeMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// What tables that were made of XES call their columns.
+/// The conventional column names of tables converted from XES.
 const CASE: &str = "case:concept:name";
 const ACTIVITY: &str = "concept:name";
 const TIME: &str = "time:timestamp";
 const LIFECYCLE: &str = "lifecycle:transition";
 
-/// Events that do not count, by what they lack.
+/// The skipped events, grouped by reason.
 #[derive(Default)]
 pub(super) struct LeftOut(Vec<Reason>);
 
@@ -63,7 +63,7 @@ impl LeftOut {
             .collect()
     }
 
-    /// `what`: an event, or what else is in the file.
+    /// `what` is the noun for the skipped items.
     pub fn tell(&self, what: &str, output: &mut Output) {
         for reason in &self.0 {
             output.talk(format_args!(
@@ -100,20 +100,20 @@ fn cause(message: &str) -> String {
         .join(" ")
 }
 
-/// What a definition asks of the data of signals.
+/// The signal data that a definition needs.
 pub(super) struct Asked<'a> {
     pub definition: &'a Definition,
     pub conditions: Conditions,
 }
 
-/// What activities are called.
+/// How activities are named.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Called {
-    /// As the file calls them.
+    /// By their names in the file.
     Texts,
-    /// As journeys name types; queries may have the texts.
+    /// By signal type, as in journeys. Queries may also use the file's names.
     Types,
-    /// The other way round.
+    /// By their names in the file. Queries may also use signal types.
     Titles,
 }
 
@@ -135,7 +135,7 @@ pub(super) fn log(
     for path in files {
         let mut mapping = mapping(path, query, flags, &keys)?;
         if asked.is_some() || !properties.is_empty() {
-            // which parts of them is only known to the conditions
+            // Only the conditions know which fields they need.
             mapping.data = flags.mapping()?.data;
         }
         mapping.keep_types = called == Called::Texts;
@@ -335,7 +335,7 @@ fn set(
     Ok(())
 }
 
-/// The ids of a file that has them: a server takes each once, too.
+/// Detects repeated event IDs, which a server would deduplicate too.
 #[derive(Default)]
 struct Ids {
     seen: HashSet<[u8; 16]>,
@@ -360,10 +360,10 @@ impl Ids {
     }
 }
 
-/// What is looked up in the data of each event, and what becomes of its activity.
+/// The keys to read from each event's data, and how to name its activity.
 struct Keys<'a> {
     start: Option<&'a str>,
-    /// With the transition that counts, if one does.
+    /// The lifecycle key and, optionally, the only transition to keep.
     lifecycle: Option<(&'a str, Option<String>)>,
     prefixes: &'a [String],
     suffix: bool,
@@ -454,7 +454,7 @@ impl<'a> Keys<'a> {
     }
 }
 
-/// The same with all that the file says of an event.
+/// Like `mapping`, but keeps all of each event's data.
 pub(super) fn mapping_of_all(
     path: &Path,
     query: &Query,
@@ -467,7 +467,7 @@ pub(super) fn mapping_of_all(
     Ok(all)
 }
 
-/// The mapping of the flags; what they leave open is as the query says, else as event logs usually have it.
+/// Builds the mapping from the flags, falling back to the query and then to event log conventions.
 fn mapping(
     path: &Path,
     query: &Query,

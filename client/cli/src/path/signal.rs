@@ -12,9 +12,9 @@ use sojourn_paths::report::types::Cases;
 use sojourn_sdk::{Outcome, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Customers at most: more are a matter for a program.
+/// The maximum number of customers. Larger jobs should use the API.
 const MOST: usize = 50_000;
-/// Signals under way at once.
+/// The maximum number of signals in flight.
 const AT_ONCE: usize = 1_000;
 
 /// `sojourn path signal TYPE`.
@@ -159,7 +159,7 @@ pub(super) async fn run(
     Ok(Exit::Done)
 }
 
-/// Each customer once, whatever number of paths they have.
+/// Lists each customer once, even if they have several paths.
 fn customers(found: Cases) -> Vec<(String, String)> {
     let rows = found.cases.into_iter();
     let named = rows.filter_map(|row| Some((row.identifier?, row.case)));

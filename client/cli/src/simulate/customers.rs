@@ -16,16 +16,16 @@ use std::hash::{DefaultHasher, Hash, Hasher as _};
 
 pub(super) struct Customers<'a> {
     simulation: Simulation<'a>,
-    /// When time stops, for all.
+    /// The simulation's end time, which all customers share.
     end: Option<Time>,
-    /// Whose signals are taken now.
+    /// The customer being simulated.
     customer: u64,
-    /// What the signals of this customer contained, by their sources and ids.
+    /// Content hashes of this customer's signals, by source and ID.
     contents: HashMap<u64, u64>,
     counted: Counted,
 }
 
-/// What came of all signals, beside what the simulation's watcher has seen.
+/// The totals that the simulation's watcher does not collect.
 pub(super) struct Counted {
     pub types: Types,
     pub summary: Summary,
@@ -64,7 +64,7 @@ impl<'a> Customers<'a> {
         }
     }
 
-    /// Takes the next row; those of a customer follow one another.
+    /// Processes a row. Each customer's rows must be consecutive.
     pub fn take(&mut self, next: Next) {
         if next.customer != self.customer {
             self.finish();
@@ -114,13 +114,13 @@ impl<'a> Customers<'a> {
         }
     }
 
-    /// After the last row.
+    /// Finishes the last customer and returns the totals.
     pub fn end(mut self) -> Counted {
         self.finish();
         self.counted
     }
 
-    /// Lets time go on to the end for the customer whose last signal was taken.
+    /// Advances the current customer's clock to the end time.
     fn finish(&mut self) {
         if let Some(end) = self.end {
             self.simulation.advance(end);

@@ -4,9 +4,9 @@
 use crate::{Output, show};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Types that are counted.
+/// The maximum number of distinct types to track.
 const KINDS: usize = 1_000;
-/// Types that are shown.
+/// The maximum number of types to print.
 const SHOWN: usize = 5;
 
 pub(super) struct Types {
@@ -15,7 +15,7 @@ pub(super) struct Types {
 }
 
 impl Types {
-    /// `named`: those that journeys name.
+    /// `named` has the types that journeys use.
     pub fn new(named: BTreeSet<String>) -> Types {
         Types {
             named,
@@ -34,7 +34,7 @@ impl Types {
         }
     }
 
-    /// The types that are not named, how often they came, and what may have been meant.
+    /// The unused types, each with its count and the type that was probably meant.
     fn misses(&self) -> impl Iterator<Item = (&str, u64, &str)> {
         self.others.iter().filter_map(|(kind, count)| {
             let plain_kind = plain(kind);
@@ -60,7 +60,7 @@ impl Types {
     }
 }
 
-/// Letters and digits alone, all small.
+/// Keeps only letters and digits, in lower case.
 fn plain(kind: &str) -> String {
     let signs = kind.chars().filter(|c| c.is_alphanumeric());
     signs.flat_map(char::to_lowercase).collect()

@@ -19,19 +19,18 @@ use tokio_stream::wrappers::UnboundedReceiverStream;
 /// How long opening a stream may take before it is tried again.
 const OPEN_MAX: Duration = Duration::from_secs(5);
 
-/// An open stream.
 struct Stream {
     requests: mpsc::UnboundedSender<v1::StreamRequest>,
     answers: tonic::Streaming<v1::StreamResponse>,
-    /// Ends when nothing answers at its other end any more.
+    /// Completes when the node stops responding.
     lost: Pin<Box<dyn Future<Output = ()> + Send>>,
 }
 
-/// A stream on its way; kept over the rounds of the loop, so that what happens meanwhile does not restart it.
+/// A stream that is being opened. It is kept across loop iterations, so that other events do not restart it.
 type Opening = Pin<Box<dyn Future<Output = Result<Stream, Error>> + Send>>;
 
 enum State {
-    /// Not to be opened before then.
+    /// Backing off until this time.
     Down(Instant),
     Opening(Opening),
     Open(Box<Stream>),
@@ -46,29 +45,25 @@ struct Link {
     hopeless: bool,
 }
 
-/// What a link has to say.
 pub(super) enum Event {
-    /// It can be used.
     Opened,
-    /// Answers came.
     Answers(v1::StreamResponse),
-    /// It could not be opened, so that nothing was sent.
+    /// The link failed to open, so nothing was sent.
     Failed(Error),
     /// It ended, with or without a reason.
     Broke(Option<Error>),
 }
 
-/// All links of a sender.
 #[derive(Default)]
 pub(super) struct Links {
     links: BTreeMap<LinkId, Link>,
     next: LinkId,
-    /// Whose turn it is to be looked at first, so that a busy link does not silence the others.
+    /// The link to poll first. It rotates so that a busy link cannot starve the others.
     turn: LinkId,
 }
 
 impl Links {
-    /// Those that can be used.
+    /// The links that are open.
     pub fn open(&self) -> BTreeMap<LinkId, Address> {
         let open = self
             .links
@@ -88,7 +83,7 @@ impl Links {
         self.links.values().all(|l| l.hopeless)
     }
 
-    /// Opens what is wanted and may be opened now.
+    /// Starts opening links to these addresses, unless they are backing off.
     pub fn want(&mut self, nodes: &Nodes, addresses: &BTreeSet<Address>, now: Instant) {
         for address in addresses {
             let known = self.links.iter().find(|(_, l)| l.address == *address);
@@ -110,7 +105,7 @@ impl Links {
         }
     }
 
-    /// When the first of these that is down may be opened again.
+    /// The earliest end of a backoff among these addresses.
     pub fn wake(&self, addresses: &BTreeSet<Address>) -> Option<Instant> {
         let down = self.links.values().filter_map(|l| match l.state {
             State::Down(until) if addresses.contains(&l.address) => Some(until),
@@ -119,7 +114,7 @@ impl Links {
         down.min()
     }
 
-    /// Lets go of links for which there is no need.
+    /// Closes the links that are not `needed`.
     pub fn keep(&mut self, needed: impl Fn(LinkId, &Address) -> bool) {
         self.links.retain(|id, link| needed(*id, &link.address));
     }
@@ -131,18 +126,18 @@ impl Links {
             ..
         }) = self.links.get(&id)
         {
-            // a closed channel means that the stream ended; `answers` says so next
+            // A failed send can be ignored, because the response stream reports the failure.
             let _ = stream.requests.send(request);
         }
     }
 
-    /// What happens next on any of them.
+    /// Waits for the next event on any link.
     pub async fn next(&mut self) -> (LinkId, Event) {
         std::future::poll_fn(|context| self.poll(context)).await
     }
 
     fn poll(&mut self, context: &mut Context<'_>) -> Poll<(LinkId, Event)> {
-        // those from the turn on, then those before it
+        // Start at `turn` and wrap around.
         for later in [true, false] {
             for (id, link) in &mut self.links {
                 if (*id >= self.turn) == later
@@ -213,8 +208,8 @@ fn rejection(answers: &v1::StreamResponse) -> Option<Error> {
     })
 }
 
-/// Opens a stream and waits for its headers: as long as they have not come nothing has been sent, so that "unreachable"
-/// is known and not "unknown".
+/// Opens a stream and waits for its headers. No signal is sent before they arrive, so a failure here never leaves an outcome
+/// unknown.
 async fn open_stream(channel: Channel) -> Result<Stream, Error> {
     let (requests, receiver) = mpsc::unbounded_channel();
     let lost = Box::pin(presence::lost(channel.clone(), presence::WHILE_WAITING));
@@ -248,7 +243,7 @@ fn unreachable(status: &tonic::Status) -> Error {
     }
 }
 
-/// Whether another attempt at a stream can come out differently.
+/// Whether reopening the stream might succeed.
 fn worth_trying(error: &Error) -> bool {
     !matches!(
         error.code(),

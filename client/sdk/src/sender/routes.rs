@@ -4,20 +4,20 @@ use crate::nodes::Address;
 use crate::topology::{View, slice};
 use std::collections::BTreeMap;
 
-/// A link; never given twice by one sender.
+/// Identifies a link. A sender never reuses an ID.
 pub(crate) type LinkId = u32;
 
-/// The table.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Routes {
-    /// The link of each shard; one, when nothing is known of shards; none, while no link is open.
+    /// Each shard's link. There is one entry if the topology is unknown, and none while no link is open.
     by_shard: Vec<LinkId>,
-    /// All that are open, in order.
+    /// The open links, sorted.
     open: Vec<LinkId>,
 }
 
 impl Routes {
-    /// The owner of a shard where its link is open, else any that is, the shards shared out: it forwards.
+    /// Routes each shard to its owner if that link is open. Other shards are spread over the open links, whose nodes forward
+    /// the signals.
     pub fn new(view: &View, open: &BTreeMap<LinkId, Address>) -> Routes {
         let links: Vec<LinkId> = open.keys().copied().collect();
         let to = |shard: usize| {
@@ -36,7 +36,7 @@ impl Routes {
         }
     }
 
-    /// The link for a customer; another than the avoided, where there is one.
+    /// A customer's link, other than `avoid` if possible.
     pub fn link(&self, customer: u64, avoid: Option<LinkId>) -> Option<LinkId> {
         let shard = slice(customer, self.by_shard.len());
         let link = *self.by_shard.get(shard)?;
@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn straight_where_it_can_be_and_any_else() {
-        // owners, links that are open, the link of each quarter of the customers
+        // The owners, the open links, and the expected link for each quarter of the hashes.
         type Case<'a> = (&'a [u64], &'a [u64], [Option<LinkId>; 4]);
         let cases: [Case<'_>; 6] = [
             (

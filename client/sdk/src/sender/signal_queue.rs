@@ -17,26 +17,25 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 
-/// Signals under way at once on one link.
+/// The maximum number of signals in flight per link.
 pub(crate) const WINDOW: usize = 1_024;
-/// Bytes of signals under way at once on one link; one signal may always go, however large.
+/// The maximum bytes in flight per link. A single signal may exceed it.
 pub(crate) const WINDOW_BYTES: usize = 4 << 20;
-/// Signals taken from callers and not yet answered; beyond it callers wait.
+/// The maximum number of pending signals. Beyond it, callers wait.
 pub(crate) const QUEUE: usize = 16_384;
-/// Bytes of them.
+/// The maximum total size of pending signals.
 pub(crate) const QUEUE_BYTES: usize = 64 << 20;
-/// How long a signal whose caller got "unknown" is asked after.
+/// How long to keep retrying a signal after reporting its outcome as unknown.
 pub(crate) const GHOST: Duration = Duration::from_secs(60);
 /// The first pause before a signal is sent again; it doubles up to [`PAUSE_MAX`].
 const PAUSE_FIRST: Duration = Duration::from_millis(20);
 const PAUSE_MAX: Duration = Duration::from_secs(2);
-/// How long a link may be mute about a signal before another is asked, where there is one; it doubles with each time.
+/// How long to wait for a response before trying another link, if there is one. It doubles each time.
 pub(crate) const TRY: Duration = Duration::from_secs(2);
-/// How often it is looked whether a link is mute; and how long one may be mute that would not be chosen now, because its
-/// shard has another owner.
+/// How often to check for unresponsive links. It is also the timeout on a link that the signal's shard has moved away from.
 const TRY_LOOK: Duration = Duration::from_millis(500);
 
-/// The last error of a sender, for all who look; none since the last answer.
+/// The sender's latest error, shared with its clients. A response clears it.
 #[derive(Clone, Default)]
 pub(crate) struct LinkError(Arc<Mutex<Option<Error>>>);
 
@@ -53,7 +52,6 @@ impl LinkError {
     }
 }
 
-/// What a caller gets.
 pub(crate) type Answer = Result<Outcome, Error>;
 
 /// A signal as a caller submits it.
@@ -64,7 +62,7 @@ pub(crate) struct Submit {
     pub lanes: Vec<u64>,
     pub deadline: Instant,
     pub reply: oneshot::Sender<Answer>,
-    /// The room that it takes among the bytes that callers may have handed over; let go with its final answer.
+    /// The signal's share of the queue's byte budget, released with its final result.
     pub room: Option<OwnedSemaphorePermit>,
 }
 
@@ -76,15 +74,15 @@ struct QueuedSignal {
     customer: u64,
     lanes: Vec<u64>,
     deadline: Instant,
-    /// `None`: the caller was answered "unknown" and the signal is still asked after.
+    /// `None` once the caller has been told that the outcome is unknown, while retries continue.
     reply: Option<oneshot::Sender<Answer>>,
     state: State,
     attempts: u32,
-    /// How often a link was mute about it.
+    /// The number of attempts that timed out.
     mute: u32,
-    /// Who could not take it: another is asked, where there is one.
+    /// The link that failed to process it, which the next attempt avoids if possible.
     avoid: Option<LinkId>,
-    /// A server may have taken it, though none has confirmed it.
+    /// Whether a server may have processed it without confirming that.
     maybe: bool,
     last: Option<Error>,
     _room: Option<OwnedSemaphorePermit>,
@@ -105,13 +103,13 @@ enum State {
     Queued,
     /// In `ready` under this link, or in `homeless` while no link is open.
     Ready(Option<LinkId>),
-    /// Given to this link then.
+    /// The link that it was sent on, and when.
     Sent(LinkId, Instant),
-    /// In `delayed`, until its pause is over then.
+    /// In `delayed`, backing off until this time.
     Pausing(Instant),
 }
 
-/// What is under way on a link.
+/// The signals in flight on a link.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Load {
     signals: usize,
@@ -124,21 +122,21 @@ pub(crate) struct SignalQueue {
     entries: HashMap<u64, QueuedSignal>,
     customers: Lanes,
     routes: Routes,
-    /// By link. The earliest submitted goes first: a caller that waits for answers in order waits least.
+    /// The signals that each link can send. The oldest goes first, which suits callers that await results in order.
     ready: HashMap<LinkId, BinaryHeap<Reverse<u64>>>,
-    /// Ready, and no link is open. Like those of `ready`, a number may be there that is ready no more.
+    /// Signals that are ready while no link is open. Like `ready`, this may have stale entries.
     homeless: Vec<u64>,
     delayed: BinaryHeap<Reverse<(Instant, u64)>>,
     deadlines: BinaryHeap<Reverse<(Instant, u64)>>,
     next_number: u64,
     sent: HashMap<LinkId, Load>,
     look_at: Option<Instant>,
-    /// Why signals wait: there is no connection, or the server has too much to do. For those who ask while they wait.
+    /// The reason that signals are waiting, such as overload or a lost connection.
     pub trouble: LinkError,
 }
 
 impl SignalQueue {
-    /// An empty queue that reports its last error there.
+    /// Creates an empty queue that publishes its latest error to `trouble`.
     pub fn new(trouble: LinkError) -> SignalQueue {
         SignalQueue {
             trouble,
@@ -151,7 +149,7 @@ impl SignalQueue {
         QUEUE.saturating_sub(self.entries.len())
     }
 
-    /// Whether no caller waits for an answer. Looks at every signal.
+    /// Whether no caller is waiting for a result. Takes linear time.
     pub fn is_idle(&self) -> bool {
         self.entries
             .values()
@@ -163,13 +161,13 @@ impl SignalQueue {
         !self.entries.is_empty()
     }
 
-    /// Whether nothing is under way on a link.
+    /// Whether a link has no signals in flight.
     pub fn is_calm(&self, link: LinkId) -> bool {
         self.sent.get(&link).is_none_or(|load| load.signals == 0)
     }
 
-    /// Which link a signal goes to has changed: those that are ready change over, and those that pause because who was
-    /// asked could not take them go at once where there is another node to ask.
+    /// Reassigns the ready signals to their new links. Signals that are backing off because a node could not process them are
+    /// retried at once if another node is available.
     pub fn set_routes(&mut self, routes: Routes) {
         if routes == self.routes {
             return;
@@ -194,7 +192,7 @@ impl SignalQueue {
         }
     }
 
-    /// It is its turn: it goes to the link of its customer, once that has room.
+    /// Queues a signal on its customer's link, to be sent when the window has room.
     fn make_ready(&mut self, number: u64) {
         let Some(entry) = self.entries.get_mut(&number) else {
             return;
@@ -207,7 +205,7 @@ impl SignalQueue {
         }
     }
 
-    /// It is not under way any more on the link that it was given to.
+    /// Removes a signal from its link's in-flight totals.
     fn take_back(&mut self, number: u64) {
         if let Some(entry) = self.entries.get(&number)
             && let State::Sent(link, _) = entry.state
@@ -218,7 +216,6 @@ impl SignalQueue {
         }
     }
 
-    /// Takes a signal in.
     pub fn add(&mut self, mut submit: Submit) {
         let number = self.next_number;
         self.next_number += 1;
@@ -292,7 +289,7 @@ impl SignalQueue {
         result: Option<v1::item_result::Result>,
         now: Instant,
     ) {
-        // An answer to what is not under way: a late one of a signal that was given up.
+        // Ignore a late response for an abandoned signal.
         let Some(entry) = self.entries.get_mut(&number) else {
             return;
         };
@@ -302,13 +299,13 @@ impl SignalQueue {
         }
         let error = match result {
             Some(v1::item_result::Result::Receipt(receipt)) => {
-                // a receipt ends it whichever link gives it: also a link that was thought mute
+                // A receipt from any link is final, even from one that had timed out.
                 self.take_back(number);
                 self.trouble.set(None);
                 self.finish(number, Ok(Outcome::Done(Receipt::of_wire(receipt))));
                 return;
             }
-            // any other late answer is about an attempt that another has followed
+            // Any other late response belongs to a superseded attempt.
             _ if !expected => return,
             Some(v1::item_result::Result::Error(item)) => Error::of_item(&item),
             None => Error::new(
@@ -322,8 +319,7 @@ impl SignalQueue {
         if error.is_retryable() {
             let pause = pause(entry.attempts, error.retry_after());
             entry.attempts += 1;
-            // a node that has no owner to forward it to may have learnt of one too late: another is asked. One that has
-            // too much to do is asked again.
+            // A node that knows no owner may be out of date, so try another. Retry an overloaded node.
             entry.avoid = (error.code() == Code::Unreachable).then_some(link);
             self.trouble.set(Some(error.clone()));
             entry.last = Some(error);
@@ -331,7 +327,7 @@ impl SignalQueue {
             self.delay(number, now + pause);
         } else {
             self.take_back(number);
-            // an earlier attempt may have been taken, whatever this one met
+            // An earlier attempt may have succeeded even though this one failed.
             let outcome = if maybe {
                 Outcome::Unknown(error.unknown())
             } else {
@@ -348,7 +344,7 @@ impl SignalQueue {
         }
     }
 
-    /// A link broke: what was under way on it may or may not have been taken, and is sent again, in the old order.
+    /// Resends a broken link's signals in their original order. They may already have been processed.
     pub fn broke(&mut self, link: LinkId) {
         self.sent.remove(&link);
         let lost: Vec<u64> = self
@@ -365,8 +361,7 @@ impl SignalQueue {
         }
     }
 
-    /// Signals that a link has been mute about for too long are asked of another, where there is one: it may hang, or
-    /// be cut off from the others.
+    /// Resends timed-out signals on another link, if there is one, since their node may be hung or partitioned.
     fn ask_others(&mut self, now: Instant) {
         let mut mute = Vec::new();
         for (number, entry) in &mut self.entries {
@@ -392,7 +387,7 @@ impl SignalQueue {
         }
     }
 
-    /// No connection, and none will come: everything is answered with this error.
+    /// Fails every signal after a permanent connection error.
     pub fn give_up(&mut self, error: &Error) {
         let mut numbers: Vec<u64> = self.entries.keys().copied().collect();
         numbers.sort_unstable();
@@ -411,7 +406,7 @@ impl SignalQueue {
         }
     }
 
-    /// What is due now: pauses that are over, deadlines that have passed.
+    /// Handles expired backoffs and deadlines.
     pub fn tick(&mut self, now: Instant) {
         while let Some(Reverse((due, number))) = self.delayed.peek().copied() {
             let pausing = self
@@ -461,7 +456,7 @@ impl SignalQueue {
         };
         let sent = matches!(entry.state, State::Sent(..));
         if entry.reply.is_none() || !(entry.maybe || sent) {
-            // a ghost whose time is over, or a signal that no server has seen: known not to have happened
+            // Either the retries after an unknown outcome have run out, or no server has seen the signal.
             self.take_back(number);
             let error = self.not_sent(number);
             self.finish(number, Err(error));
@@ -484,12 +479,12 @@ impl SignalQueue {
         entry.deadline += GHOST;
         self.deadlines.push(Reverse((entry.deadline, number)));
         if let Some(reply) = entry.reply.take() {
-            // a caller that has gone needs no answer
+            // The caller may have stopped waiting.
             let _ = reply.send(Ok(Outcome::Unknown(error.unknown())));
         }
     }
 
-    /// Why a signal that no server has taken was given up.
+    /// The error for an abandoned signal that no server has processed.
     fn not_sent(&self, number: u64) -> Error {
         let entry = self.entries.get(&number);
         if let Some(last) = entry.and_then(|e| e.last.clone()) {
@@ -507,8 +502,8 @@ impl SignalQueue {
         Error::new(Code::Overloaded, why)
     }
 
-    /// The final answer. After one that says what became of it the next signal of the customer may go. After one that
-    /// does not, those behind it are given up too: they were to happen after it.
+    /// Delivers a final result. A definite one unblocks the customer's next signal. Any other also fails the signals queued
+    /// behind it, to preserve their order.
     fn finish(&mut self, number: u64, answer: Answer) {
         if answer.is_err() {
             let (mut behind, mut unvisited) = (BTreeSet::new(), vec![number]);
@@ -530,7 +525,7 @@ impl SignalQueue {
 
     fn remove_and_answer(&mut self, number: u64, answer: Answer) {
         if let Some(reply) = self.remove(number) {
-            // a caller that has gone needs no answer
+            // The caller may have stopped waiting.
             let _ = reply.send(answer);
         }
     }
@@ -551,25 +546,25 @@ impl SignalQueue {
     }
 }
 
-/// Growing, with jitter, and never shorter than the server asked for.
+/// Exponential backoff with jitter, never shorter than the server requested.
 pub(crate) fn pause(attempts: u32, asked: Option<Duration>) -> Duration {
     let full = PAUSE_FIRST
         .saturating_mul(1 << attempts.min(10))
         .min(PAUSE_MAX);
-    // a hasher has keys of its own, which is chance enough
+    // A hasher's random keys are good enough for jitter.
     let chance = RandomState::new().hash_one(attempts) as f64 / u64::MAX as f64;
     let jitter = full.mul_f64(0.5 + chance / 2.0);
     asked.unwrap_or_default() + jitter
 }
 
-/// Which customer a signal is of. Two customers with one hash merely wait for each other.
+/// Hashes a signal's customer. A collision only makes two customers wait for each other.
 fn customer_hash(workspace: &str, signal: &v1::Signal) -> u64 {
     use std::hash::{Hash, Hasher};
     let key = signal.identifiers.first();
     if let Some(place) = key.and_then(|k| topology::place(workspace, &k.name, &k.value)) {
         return place;
     }
-    // it will be refused wherever it goes; until then it takes its turn
+    // Any node will refuse the signal, but it still needs a place in the queue.
     let mut hasher = std::hash::DefaultHasher::new();
     key.map(|k| (&k.name, &k.value)).hash(&mut hasher);
     hasher.finish()

@@ -20,14 +20,13 @@ use std::os::unix::fs::DirBuilderExt;
 pub use sojourn_node_runtime::config::{BucketCredentials, Location};
 
 const MANIFEST: &str = "manifest.json";
-/// How the names of all other objects end.
+/// The suffix of every object except the manifest.
 const PAGES: &str = ".pages";
 const ENCRYPTED_PAGES: &str = ".pages.age";
 
-/// An open one.
 pub struct Archive {
     store: Box<dyn ObjectStore>,
-    /// For people.
+    /// The location's display name.
     pub name: String,
     /// The keys that decrypt its files.
     pub keys: Keys,
@@ -35,7 +34,7 @@ pub struct Archive {
     recipient: Option<Recipient>,
 }
 
-/// The names and sizes of the files of backups, whole or not.
+/// The names and sizes of all backup files, including those of incomplete backups.
 pub struct Listing(BTreeMap<String, u64>);
 
 impl Listing {
@@ -342,7 +341,7 @@ impl Archive {
         Ok(manifest)
     }
 
-    /// Deletes what a backup that failed has written.
+    /// Deletes the files of a failed backup.
     pub async fn discard(&self, stem: &str) -> Result<(), BackupError> {
         for name in self
             .list()

@@ -15,24 +15,23 @@ use tokio::time::Instant;
 
 /// An object is written once it has this many bytes.
 const OBJECT_BYTES: usize = 16 << 20;
-/// How fast a node is read.
+/// The rate limit for reading from a node.
 const BYTES_PER_SECOND: f64 = (64 << 20) as f64;
 /// Shards that are marked at the same time.
 const AT_ONCE: usize = 32;
-/// After this long a backup builds on no other.
+/// The interval between full backups.
 const FULL_EVERY: SignedDuration = SignedDuration::from_hours(7 * 24);
-/// How often a backup begins when nodes go while they are read.
+/// The maximum number of attempts if nodes fail during a backup.
 const ATTEMPTS: u32 = 3;
 /// How often the shards are marked if merges get past the pause.
 const MARK_ROUNDS: u32 = 8;
 
-/// A backup that is whole.
+/// A completed backup.
 pub struct Made {
-    /// Its manifest.
     pub manifest: Manifest,
-    /// The ids of old ones.
+    /// The IDs of the expired backups that were deleted.
     pub deleted: Vec<String>,
-    /// What failed afterwards.
+    /// Failures that occurred after the backup was complete.
     pub warnings: Vec<String>,
 }
 
@@ -94,7 +93,7 @@ pub async fn make(
     }
     let mut attempts = 0;
     let (session, mut manifest) = loop {
-        // names objects, so that two backups of one second do not mix; no world makes one
+        // A random part in object names separates backups made in the same second. Simulations never run this.
         #[allow(clippy::disallowed_methods)]
         let session = rand::random();
         let attempt = Attempt {
@@ -108,7 +107,7 @@ pub async fn make(
             Ok(manifest) => break (session, manifest),
             Err(failure) => failure,
         };
-        // what is left of it is let go, and deleted, by itself later
+        // Cleanup is best effort: anything left over is released and deleted later.
         let brief = client.with_deadline(Duration::from_secs(2));
         drop(
             brief
@@ -181,7 +180,7 @@ pub async fn make(
 }
 
 enum Failure {
-    /// History does not continue that of the backup before: the cluster was set back to copies of its folders.
+    /// The history does not continue the previous backup's, because the cluster was reset to copies of its data directories.
     Diverged,
     Other(BackupError),
 }
@@ -204,12 +203,12 @@ struct Attempt<'a> {
 type Marked = (Option<u32>, v1::MarkBackupResponse);
 
 impl Attempt<'_> {
-    /// How the names of its objects begin.
+    /// The prefix of this backup's object names.
     fn stem(&self) -> String {
         format!("{}/{:016x}", self.id, self.session)
     }
 
-    /// The history that the backup before has of a shard.
+    /// A shard's history in the previous backup.
     fn history_of(&self, shard: Option<u32>) -> &[Segment] {
         let group = self
             .base
@@ -265,7 +264,7 @@ impl Attempt<'_> {
             self.client.backup_prepare(shard).await?;
         }
         let marks = self.mark_shards(status).await?;
-        // last, so that it has every version that a shard has decided with
+        // Mark the catalog last, so that it has every version that a shard has used.
         let catalog = self.mark(None, false).await?;
         let at = timestamp(
             marks

@@ -10,7 +10,6 @@ pub const FORMAT: u32 = 1;
 pub const ENCRYPTED_FORMAT: u32 = 2;
 const ID: &str = "%Y%m%dT%H%M%SZ";
 
-/// One backup.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 pub struct Manifest {
     /// The version of this format.
@@ -24,9 +23,9 @@ pub struct Manifest {
     /// The source that the cluster was restored from, if any. This tells a rehearsal from the original.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored_from: Option<String>,
-    /// All that was acknowledged before is in it.
+    /// The backup contains everything acknowledged before this time.
     pub at: Timestamp,
-    /// The same of the full backup that it builds on, or of itself.
+    /// The `at` of the full backup that this one builds on, or its own if it is full.
     pub full_at: Timestamp,
     /// For how many days it was meant to be kept; 0 if an earlier release made it.
     #[serde(default)]
@@ -34,9 +33,8 @@ pub struct Manifest {
     /// The public key for which its objects are encrypted. Their sizes and checksums are those of the encrypted files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_for: Option<String>,
-    /// The catalog.
     pub catalog: Group,
-    /// By number.
+    /// Indexed by shard number.
     pub shards: Vec<Group>,
 }
 
@@ -60,7 +58,6 @@ pub struct Segment {
     pub up_to: u64,
     /// A hash of the newest decision up to there.
     pub newest: u64,
-    /// Its pages.
     pub objects: Vec<Object>,
 }
 
@@ -69,14 +66,13 @@ pub struct Segment {
 pub struct Object {
     /// Its path within the backup location.
     pub name: String,
-    /// Its size.
     pub bytes: u64,
     /// Its checksum, in hex.
     pub sha256: String,
 }
 
 impl Manifest {
-    /// All that a restore reads.
+    /// The objects that a restore reads.
     pub fn objects(&self) -> impl Iterator<Item = &Object> {
         let groups = self.shards.iter().chain([&self.catalog]);
         groups.flat_map(|group| {
@@ -88,7 +84,7 @@ impl Manifest {
         })
     }
 
-    /// Bytes that a restore reads, and those of them that this backup has added.
+    /// The total size of the objects, and the size of those that this backup added.
     pub fn bytes(&self) -> (u64, u64) {
         let own = self
             .objects()
@@ -105,7 +101,7 @@ pub fn id_of(at: Timestamp) -> String {
     at.strftime(ID).to_string()
 }
 
-/// The time of an id, if it is one.
+/// Parses the time in a backup ID.
 pub fn time_of(id: &str) -> Option<Timestamp> {
     let time = jiff::civil::DateTime::strptime(ID, id).ok()?;
     jiff::tz::Offset::UTC.to_timestamp(time).ok()

@@ -28,19 +28,19 @@ const READS_AT_ONCE: usize = 32;
 /// Why a backup or a restore failed.
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
-    /// What was asked for makes no sense.
+    /// The request is invalid.
     #[error("{0}")]
     Usage(String),
-    /// The cluster did not give its data.
+    /// Reading from the cluster failed.
     #[error("{0}")]
     Cluster(#[from] sojourn_sdk::Error),
-    /// What was read is not what was written.
+    /// The data is corrupt.
     #[error("{0}")]
     Damaged(String),
     /// The key file is missing or unusable, or lacks the key that is needed.
     #[error("{0}")]
     Key(String),
-    /// A folder or a bucket refused, or does not have it.
+    /// A directory or bucket refused an operation, or lacks a file.
     #[error("{0}")]
     Store(String),
 }

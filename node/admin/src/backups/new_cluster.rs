@@ -25,16 +25,15 @@ const NODE: NodeId = 1;
 /// How many microseconds before the stated time to start looking for signals between customers.
 const REPEAT_BEFORE: i64 = 60_000_000;
 
-/// What was made.
+/// The result of a restore.
 #[derive(Serialize)]
 pub struct Restored {
     /// The ID of the new cluster.
     pub cluster: String,
     /// The backup or data directory that it was restored from.
     pub source: String,
-    /// Senders repeat what they sent since.
+    /// Senders must resend the signals that they sent after this time.
     pub at: jiff::Timestamp,
-    /// Its shards.
     pub shards: Vec<RestoredShard>,
     /// Descriptions of the data that could not be restored.
     pub lacks: Vec<String>,
@@ -50,17 +49,15 @@ pub struct Restored {
     pub feature_level: u32,
 }
 
-/// One of its shards.
 #[derive(Serialize)]
 pub struct RestoredShard {
     shard: u16,
     position: u64,
     hash: String,
-    /// The number of its customers.
     pub customers: u64,
 }
 
-/// Has `fill` write to an empty folder, which then becomes the node's; after a failure it is empty again.
+/// Has `fill` turn an empty directory into the node's data directory. A failure leaves it empty again.
 pub async fn in_folder(
     dir: &Path,
     fill: impl AsyncFnOnce() -> Result<Restored, BackupError>,
@@ -78,7 +75,7 @@ pub async fn in_folder(
     };
     let restored = fill().await.inspect_err(|_| {
         for part in ["log", "checkpoints", "history"] {
-            // what is left is refused as no data folder
+            // If this fails, a node still refuses the leftovers as an invalid data directory.
             drop(std::fs::remove_dir_all(dir.join(part)));
         }
     })?;
@@ -116,7 +113,7 @@ impl Access {
     }
 }
 
-/// The stores of that folder.
+/// The stores of the new data directory.
 pub struct NewCluster {
     /// The history of all shards.
     pub history: Arc<Store>,
@@ -188,7 +185,7 @@ impl NewCluster {
         Ok(())
     }
 
-    /// Stores the catalog, which is at `index`, with this node for all that it knew.
+    /// Stores the catalog at log position `index`, replacing all of its nodes with this one.
     pub async fn finish(
         mut self,
         parts: CatalogParts,
@@ -196,14 +193,14 @@ impl NewCluster {
         info: v1::RestoreInfo,
     ) -> Result<Restored, BackupError> {
         let (cluster, mut catalog) = (folder::uuid(), parts.rest);
-        // it says where it is at its first start
+        // The node announces its addresses when it first starts.
         let node = stored::CatalogNode {
             id: NODE,
             state: v1::NodeState::Active as u32,
             joined_at: sojourn_engine::clock::wall().0,
             ..Default::default()
         };
-        // those of a source that was itself restored, and had not begun
+        // The source may itself be a restored cluster that has not resent these yet.
         self.sent.extend(catalog.repeats);
         self.sent
             .retain(|sent| !super::erasures::is_for(sent, &self.erased));
@@ -257,7 +254,7 @@ impl NewCluster {
             }),
             nodes: vec![node],
             last_node: NODE,
-            // only the first layout begins groups
+            // Only the first layout version initialises groups.
             layout: Some(stored::Layout {
                 version: 2,
                 shards: vec![stored::ShardVoters { voters: vec![NODE] }; self.shards.len()],

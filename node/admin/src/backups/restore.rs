@@ -16,7 +16,7 @@ use sojourn_proto::v1;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Makes the data folder `dir`. Blocks.
+/// Restores a backup into the data directory `dir`. Blocks.
 pub async fn restore(
     archive: &Archive,
     manifest: &Manifest,

@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// How many merges with a missing side are named.
 const LISTED_MERGES: usize = 100;
 
-/// Makes the data folder `dir` from the one of a stopped node. Blocks.
+/// Creates the data directory `dir` from that of a stopped node. Blocks.
 pub async fn salvage(from: &Path, dir: &Path, access: Access) -> Result<Restored, BackupError> {
     let Found::Node(old) = Folder::open(from).map_err(BackupError::store)? else {
         return Err(BackupError::Usage(format!(
@@ -27,7 +27,7 @@ pub async fn salvage(from: &Path, dir: &Path, access: Access) -> Result<Restored
         )));
     };
     in_folder(dir, async || {
-        // opening a store writes to it
+        // Work on a copy, because opening a store writes to it.
         let scratch = tempfile::tempdir_in(dir).map_err(BackupError::store)?;
         for (part, to) in [
             ("history", dir),
@@ -35,7 +35,7 @@ pub async fn salvage(from: &Path, dir: &Path, access: Access) -> Result<Restored
             ("checkpoints", scratch.path()),
         ] {
             let source = from.join(part);
-            // checkpoints are made again from the other two
+            // Checkpoints are optional, as they can be rebuilt from the log and the history.
             if part != "checkpoints" || source.exists() {
                 copy_durably(&source, &to.join(part)).map_err(|e| {
                     BackupError::Store(format!("copying {}: {e}", source.display()))
@@ -117,7 +117,7 @@ async fn take_over(
     }
     if decided_with > catalog.position {
         lacks.push("the latest changes to journeys or endpoints; publish them again".to_owned());
-        // no shard opens with an older catalog than it has decided with
+        // A shard refuses to open with an older catalog than its decisions have used.
         catalog.position = decided_with;
     }
     if machine.state().cluster.present().count() > 1 {
@@ -161,7 +161,7 @@ async fn take_over(
         .await
 }
 
-/// All that the folder has of a shard.
+/// Recovers as much of a shard as the directory holds.
 fn replica(
     host: &Host,
     history: &Arc<Store>,
@@ -174,7 +174,7 @@ fn replica(
     let machine = Arc::new(empty_shard(shard, history.clone()));
     let mut position = host.replay_all(group, machine.clone())?;
     history.sound().map_err(|e| e.to_string())?;
-    // it was being given a snapshot, whose history comes first
+    // The replica was receiving a snapshot, whose history arrives before its state.
     if machine.history_upto() > position {
         machine.rebuild()?;
         position = machine.history_upto();

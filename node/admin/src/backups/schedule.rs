@@ -32,7 +32,7 @@ pub async fn run(membership: Arc<ClusterContext>, plan: config::Backup, server: 
             let (of, plan, place) = (membership.clone(), plan.clone(), place.clone());
             let server = server.clone();
             let again = AGAIN.min(Duration::from_secs(plan.every_seconds));
-            // on a thread of its own: the calls of the SDK cannot move between threads
+            // This needs its own thread, because the SDK's futures are not `Send`.
             let made = tokio::task::spawn_blocking(move || {
                 let made =
                     of.stopping
@@ -61,7 +61,7 @@ fn latest_due(plan: &config::Backup) -> i64 {
     now.0.saturating_add(every.saturating_mul(1_000_000))
 }
 
-/// Makes one unless the place has a recent one; answers when the next is due.
+/// Makes a backup unless the location has a recent one. Returns when the next is due.
 async fn if_due(
     cluster: &str,
     plan: &config::Backup,

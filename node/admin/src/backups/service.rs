@@ -20,9 +20,9 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-/// A backup that is not read for this long was given up.
+/// A backup that is not read for this long counts as abandoned.
 const IDLE_MAX: Duration = Duration::from_secs(300);
-/// How long the other replicas are waited for to compare their hashes.
+/// How long to wait for the other replicas' hashes.
 const COMPARE_WITHIN: Duration = Duration::from_millis(500);
 /// How long the other nodes get to say which signal types they have discarded.
 const DISCARDS_WITHIN: Duration = Duration::from_millis(500);
@@ -33,15 +33,15 @@ pub struct Exports(Mutex<HashMap<u64, Session>>);
 
 struct Session {
     used: Instant,
-    /// By shard; none: the catalog.
+    /// Keyed by shard, or `None` for the catalog.
     held: HashMap<Option<u32>, Arc<Mutex<Reading>>>,
 }
 
 struct Reading {
-    /// Until they have ended.
+    /// `None` after the last page.
     pages: Option<Pages>,
     next: u64,
-    /// For a caller that did not get it.
+    /// The last response, kept in case the caller retries.
     last: Result<v1::ReadBackupResponse, String>,
 }
 
@@ -78,7 +78,7 @@ impl Exports {
             .held
             .insert(request.shard, Arc::new(Mutex::new(reading)));
         session.used = Instant::now();
-        // callers that were killed must not keep out the next
+        // Sessions left by killed clients must not block new backups.
         if sessions.len() > limits::BACKUPS
             && let Some(idlest) = sessions
                 .iter()
@@ -315,7 +315,7 @@ impl BackupsService {
                 made: None,
             };
             let others = api.owners.others().into_iter();
-            // a node that does not hear it lets go by itself
+            // A node that misses this request releases the session after a timeout.
             futures::future::join_all(others.map(|node| {
                 api.owners
                     .forward(node, &call, &release, rpc::backups::Finish)

@@ -14,10 +14,9 @@ use stored::catalog_change::Change;
 use stored::change_progress::Progress;
 use tonic::Status;
 
-/// Of the time that cancelling a change has, the part in which its groups are settled.
+/// The share of a cancellation's deadline that is spent settling its groups.
 const SETTLE_PART: f32 = 0.6;
 
-/// Pauses, resumes or cancels.
 pub(crate) async fn control(
     membership: &Arc<ClusterContext>,
     request: &v1::ControlRequest,
@@ -68,7 +67,7 @@ pub(crate) async fn control(
             .await
         }
         v1::ControlKind::Cancel => {
-            // the caller may go: what has begun is ended, or the change would stay paused
+            // Finish even if the caller disconnects, or the change would stay paused.
             let (membership, request) = (membership.clone(), request.clone());
             let cancelling =
                 tokio::spawn(async move { cancel(&membership, &request, within, note).await });
@@ -115,7 +114,7 @@ async fn cancel(
             Ok(cluster) => return Ok(cluster),
             Err(error) => error,
         };
-        // a node came or went meanwhile: what was found is not certain any more
+        // If a node joined or left meanwhile, these findings may be stale.
         let now = membership.topology.cluster();
         let moved_on = now.position != cluster.position;
         if moved_on && tokio::time::Instant::now() < until {
@@ -130,7 +129,7 @@ async fn cancel(
     }
 }
 
-/// Sets the state of the change that is asked for.
+/// Puts the change in the requested state.
 async fn set(
     membership: &Arc<ClusterContext>,
     request: &v1::ControlRequest,
@@ -162,7 +161,7 @@ async fn set(
         }
         let mut nodes = Vec::new();
         if state == v1::ChangeState::Cancelled {
-            // who was to be left stays, with what it still holds
+            // Nodes that were being drained stay in service, with the replicas that they still hold.
             let left = change.wishes.iter().filter_map(|w| match w.wish {
                 Some(v1::wish::Wish::Drain(n) | v1::wish::Wish::Remove(n)) => Some(n),
                 _ => None,

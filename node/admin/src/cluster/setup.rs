@@ -48,7 +48,7 @@ impl SetupService {
             return Ok(v1::BeginRestoredResponse::default());
         }
         self.api.require(Feature::Backups)?;
-        // before any sender's, and in their order; when this call is made again they are duplicates
+        // Resend these in order, before any client's signals. If this call is retried, they are deduplicated.
         let (view, mut after_merges) = (self.api.catalog.newest(), Vec::new());
         for repeat in &state.repeats {
             if view.identity(&repeat.workspace).is_none() {

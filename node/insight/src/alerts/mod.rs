@@ -43,7 +43,7 @@ use tokio::time::Instant;
 use tonic::Status;
 use transitions::Streaks;
 
-/// How often a node looks whether a check or a notification is due.
+/// How often a node polls for due checks and notifications.
 const TICK: Duration = Duration::from_secs(1);
 /// The time between checks, unless a workspace's settings ask for a faster reaction.
 const INTERVAL: Duration = Duration::from_secs(15);

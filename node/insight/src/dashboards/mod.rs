@@ -47,7 +47,6 @@ use tonic::{Code, Status};
 
 pub(crate) use plan::check_source;
 
-/// The current time.
 pub(crate) fn now() -> Timestamp {
     Timestamp::from_microsecond(sojourn_engine::clock::wall().0).unwrap_or_default()
 }

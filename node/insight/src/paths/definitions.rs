@@ -50,7 +50,7 @@ pub(crate) async fn publish(
         })))
     });
     let position = judged.await.map_err(errors::not_changed)?;
-    // the next signal is recorded already
+    // Wait for the shards, so that the caller's next signal is recorded.
     lagging(api, position, call.until).await;
     Ok(v1::PublishDefinitionResponse {
         definition: Some(get(api, space, &name)?),
@@ -58,7 +58,7 @@ pub(crate) async fn publish(
     })
 }
 
-/// Activates, deactivates or deletes one.
+/// Activates, deactivates or deletes a definition.
 ///
 /// # Errors
 /// There is none of this name.
@@ -108,7 +108,7 @@ pub(crate) async fn change(
     })
 }
 
-/// All of a workspace, without their texts.
+/// A workspace's definitions, without their texts.
 pub(crate) fn list(api: &ApiContext, space: &str) -> Vec<v1::PathDefinition> {
     let all = api.catalog.paths();
     let shown = all.of(space).map(|paths| v1::PathDefinition {
@@ -118,7 +118,7 @@ pub(crate) fn list(api: &ApiContext, space: &str) -> Vec<v1::PathDefinition> {
     shown.collect()
 }
 
-/// One, with its text.
+/// A definition with its text.
 ///
 /// # Errors
 /// There is none of this name.

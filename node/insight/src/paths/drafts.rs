@@ -10,7 +10,7 @@ use sojourn_proto::stored::{CatalogDraft, DraftChange};
 use sojourn_proto::v1;
 use tonic::Status;
 
-/// Saves or deletes a draft; answers the one that is there, when that is another than the caller knew.
+/// Saves or deletes a draft. On a revision conflict, returns the current draft instead.
 ///
 /// # Errors
 /// Something is wrong with the request, or there is no room.

@@ -18,10 +18,10 @@ use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
-/// Paths that a draft follows unless the request says it.
+/// The default number of paths that a draft follows.
 const TOP: usize = 4;
 
-/// A journey along the paths that a request names.
+/// Generates a journey from the requested paths.
 ///
 /// # Errors
 /// Nobody took them, or no journey can be made of them.
@@ -101,7 +101,7 @@ fn written(
     })
 }
 
-/// The signals that a journey expects, in which order.
+/// The order in which a journey expects its signals.
 ///
 /// # Errors
 /// This version cannot read it.

@@ -45,7 +45,7 @@ service!(PathsService {
     members: Arc<members::MemberLists>,
 });
 
-/// Reads a definition with the conditions of its stages, whose parser takes its time.
+/// Parses a definition and its stages' conditions, which can be slow.
 ///
 /// # Errors
 /// What is wrong, as that of the field.
@@ -69,7 +69,7 @@ pub(crate) fn not_made(wrong: &ReportError) -> Status {
     errors::invalid_field(field, wrong.to_string())
 }
 
-/// Checks the expressions of variables, whose parser takes its time.
+/// Parses the variables' expressions, which can be slow.
 pub(crate) async fn sources(
     variables: Vec<(String, String)>,
     field: &'static str,

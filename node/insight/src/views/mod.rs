@@ -16,7 +16,7 @@ use tonic::Status;
 
 service!(ViewsService);
 
-/// Checks what a view is called and what it shows.
+/// Validates a view's name and address.
 fn validate(request: &v1::PutViewRequest) -> Result<(), Status> {
     let [name, address] = limits::VIEW_BYTES;
     let given = request.name.trim();
@@ -24,7 +24,7 @@ fn validate(request: &v1::PutViewRequest) -> Result<(), Status> {
         let text = format!("expected 1 to {name} bytes without leading or trailing spaces");
         return Err(errors::invalid_field("name", text));
     }
-    // it becomes a link: nothing but a page of this workspace
+    // The address is rendered as a link, so it must stay within this workspace's pages.
     let page = request.address.starts_with('/') && !request.address.starts_with("//");
     if !page || request.address.len() > address || request.address.chars().any(char::is_control) {
         let text = format!(

@@ -41,7 +41,7 @@ use sojourn_proto::{rpc, v1};
 use std::sync::Arc;
 use tonic::{Code, Status};
 
-/// How long an old address works after it was renewed, in microseconds: a day.
+/// How long a hook's old URL works after a renewal: one day, in microseconds.
 const OLD_WORKS: i64 = 86_400_000_000;
 
 service!(HooksService {
@@ -59,12 +59,12 @@ service!(HooksService {
     feedback: std::sync::Arc<feedback::Limits>,
 });
 
-/// What a hook says of itself.
+/// A hook's settings.
 pub fn definition(hook: &CatalogHook) -> v1::Hook {
     v1::Hook::decode(hook.hook.clone()).unwrap_or_default()
 }
 
-/// The secret that is made for a hook whose sender signs as Standard Webhooks say.
+/// The generated secret of a hook that uses Standard Webhooks signatures.
 pub fn own_secret(hooks: &Hooks, hook: &CatalogHook) -> String {
     format!("whsec_{}", BASE64_STANDARD.encode(hooks.secret(hook)))
 }
@@ -405,7 +405,7 @@ impl HooksService {
                         .await
                 }
             });
-            // a node that does not answer has none to show
+            // A node that does not respond is left out.
             for answer in futures::future::join_all(others)
                 .await
                 .into_iter()

@@ -32,7 +32,7 @@ fn validate(titles: &[v1::TypeTitle]) -> Result<(), Status> {
     Ok(())
 }
 
-/// Those that differ from what there is.
+/// The requested titles that differ from the stored ones.
 fn changes(titles: &Titles, space: &str, request: &v1::PutTitlesRequest) -> Vec<CatalogTitle> {
     let new = request.titles.iter().filter(|one| {
         let now = titles.get(space, &one.r#type);
@@ -50,7 +50,7 @@ fn changes(titles: &Titles, space: &str, request: &v1::PutTitlesRequest) -> Vec<
 }
 
 /// # Errors
-/// A type or a title is none, or there are too many.
+/// A type or title is invalid, or there are too many.
 pub(crate) async fn put(
     api: &ApiContext,
     call: &CallContext,

@@ -14,7 +14,6 @@ use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::Code;
 
-/// A refusal with its reason.
 pub fn refused(code: StatusCode, error: &str) -> Response {
     (code, Json(json!({ "error": error }))).into_response()
 }
@@ -39,7 +38,7 @@ pub fn why_unreadable(rejection: &BytesRejection) -> String {
 /// The response to one signal.
 pub struct Item {
     pub code: StatusCode,
-    /// When it is to be sent again, in seconds.
+    /// The retry delay, in seconds.
     pub retry_after: Option<u64>,
     pub body: Value,
 }
@@ -52,11 +51,11 @@ impl Item {
     }
 }
 
-/// What became of the signals of one request, in their order.
+/// The results of a request's signals, in order.
 pub struct Answered(Vec<Item>);
 
 impl Answered {
-    /// Sends them to their customers, in this order. Some may be none, and say why.
+    /// Sends the valid signals in order. Invalid ones keep their errors as results.
     ///
     /// # Errors
     /// The answer to all of them, where they cannot be sent together.
@@ -97,7 +96,7 @@ impl Answered {
         Ok(Answered(answers.collect()))
     }
 
-    /// The answer to one.
+    /// The response to a single signal.
     pub fn one(mut self) -> Response {
         match self.0.pop() {
             Some(item) => respond(item.code, item.retry_after, item.body),
@@ -151,7 +150,7 @@ pub fn item(result: v1::ItemResult) -> Item {
         }
         Code::ResourceExhausted => (StatusCode::TOO_MANY_REQUESTS, soon),
         Code::Unavailable => (StatusCode::SERVICE_UNAVAILABLE, soon),
-        // it may have arrived: sent again it gets the first answer
+        // The signal may have been processed, in which case a retry returns its original receipt.
         Code::DeadlineExceeded => (StatusCode::GATEWAY_TIMEOUT, soon),
         _ => (StatusCode::INTERNAL_SERVER_ERROR, None),
     };

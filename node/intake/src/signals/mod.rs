@@ -56,7 +56,7 @@ impl SignalsService {
             Reply::Receipt(receipt) => Ok(v1::SendResponse {
                 receipt: Some(receipt),
             }),
-            // the owner is named in the details of a status, and in the text only of one of several
+            // A status can name the owner in its details, whereas a batch item has only its message.
             Reply::NotOwner => Err(self.api.owners.not_owner(shard)),
             Reply::Error(error) if error.cause == errors::NOT_OWNER => {
                 Err(self.api.owners.not_owner(shard))
@@ -94,7 +94,7 @@ impl SignalsService {
         let (answers_tx, mut replies) = mpsc::unbounded_channel::<(u64, Reply)>();
         let (acks_tx, acks) = mpsc::channel::<Result<v1::StreamResponse, Status>>(16);
         let api = self.api.clone();
-        // another node has one stream for all shards: one shard in trouble must not fill it
+        // A forwarding node uses one stream for all shards, and one stalled shard must not fill it.
         let (places, most_bytes) = if opened.forwarded {
             (limits::IN_FLIGHT_HOP, limits::HOP_BYTES)
         } else {
@@ -115,18 +115,18 @@ impl SignalsService {
                 let mut request = match next {
                     Ok(request) => request,
                     Err(status) => {
-                        // the stream itself is broken; what was taken is still answered
+                        // The request stream is broken, but the signals already accepted still get responses.
                         let _ = reader_acks.send(Err(status)).await;
                         return;
                     }
                 };
-                // the window: a client that has more unanswered waits here
+                // Apply backpressure once the client's window is full.
                 let place = closing.run_until_cancelled(reader_window.acquire()).await;
                 let Some(Ok(place)) = place else {
                     return;
                 };
                 place.forget();
-                // one that is larger than the window waits until it is alone
+                // A signal larger than the window waits until the window is empty.
                 let room = request.signal.len().min(most_bytes) as u32;
                 // There is nearly always room, and preparing to wait costs more than taking it.
                 let room = match bytes.clone().try_acquire_many_owned(room) {
@@ -209,7 +209,7 @@ impl SignalsService {
                     break;
                 }
             }
-            // the client has gone: a reader that waits for room ends too
+            // The client has disconnected, so stop a reader that is waiting for room.
             window.close();
         });
         let stream = tokio_stream::wrappers::ReceiverStream::new(acks);

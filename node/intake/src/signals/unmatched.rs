@@ -23,18 +23,18 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tonic::Status;
 
-/// How long one page is looked for: then it is answered as it is, with the token to go on.
+/// The time limit for filling a page. After it, a short page is returned with a token to continue.
 const PAGE_TIME: Duration = Duration::from_secs(1);
 
-/// A place in the log: index, place in the entry.
+/// A log index, and a position within that entry.
 type RecordPosition = (u64, u32);
-/// Before every place.
+/// The start of a newest-first scan.
 const NEWEST: RecordPosition = (u64::MAX, u32::MAX);
-/// Another node's sample is waited for at most this long.
+/// How long to wait for another node's sample.
 const SAMPLE_WITHIN: Duration = Duration::from_secs(1);
 /// The minimum number of entries to examine before a page may time out.
 const LEAST: usize = 1_024;
-/// Waiting ones looked at under one lock.
+/// The number of buffered entries to examine per lock acquisition.
 const AT_ONCE: usize = 1_024;
 
 sojourn_node_runtime::page_token! {
@@ -52,7 +52,7 @@ struct Filter {
     journey: String,
     stage: String,
     kind: String,
-    /// Only what did nothing at all, of types that journeys name: these.
+    /// If set, selects only signals that had no effect at all, and whose type a journey in this view uses.
     named: Option<Arc<View>>,
 }
 
@@ -74,7 +74,7 @@ impl Filter {
     }
 }
 
-/// Answers one page: shard after shard, each from its owner.
+/// Fills one page, reading each shard in turn from its owner.
 ///
 /// # Errors
 /// A field is wrong; a shard cannot be read within the deadline.
@@ -102,7 +102,7 @@ pub async fn list(
     if token.is_none() && call.shard.is_none() {
         answer.no_match = sample(api, filter);
         if call.forwarded {
-            // of the rest every shard is asked for by itself
+            // The forwarding node requests the remaining shards separately.
             return Ok(answer);
         }
         answer
@@ -169,7 +169,7 @@ pub async fn list(
     Ok(answer)
 }
 
-/// The samples of the other nodes, of those that answer soon: a sample lacks most in any case.
+/// The samples of the other nodes that respond promptly. A sample need not be complete.
 async fn samples_of_others(
     api: &ApiContext,
     bare: &v1::ListUnmatchedRequest,
@@ -194,7 +194,7 @@ async fn samples_of_others(
     samples.into_iter().flatten().flatten().collect()
 }
 
-/// The newest signals of the workspace that concerned no execution, newest first. They know no journey and no stage.
+/// The workspace's latest signals that concerned no execution, newest first. They have no journey or stage.
 fn sample(api: &ApiContext, filter: &Filter) -> Vec<v1::NoMatchSample> {
     if !filter.journey.is_empty() || !filter.stage.is_empty() {
         return Vec::new();
@@ -215,7 +215,7 @@ fn sample(api: &ApiContext, filter: &Filter) -> Vec<v1::NoMatchSample> {
     shown.collect()
 }
 
-/// Fills a page from one shard. The place is there when the page is full, or its time over: it goes on before it.
+/// Fills a page from one shard. If the page fills up or times out, also returns the position before which to continue.
 fn scan(
     shard: &Arc<Shard>,
     filter: &Filter,
@@ -227,7 +227,7 @@ fn scan(
     let mut looked: Option<RecordPosition> = None;
     let mut stopped = None;
     let mut looked_at = 0;
-    // of one decision all are shown, or none
+    // Never split one decision's entries between pages.
     let mut take = |signal: stored::UnmatchedSignal| {
         let place = (signal.index, signal.sub);
         if let Some(last) = looked
@@ -247,7 +247,7 @@ fn scan(
     // history may be ahead of what this replica has applied
     let mut from = before.min((shard.context.state.lock().applied.saturating_add(1), 0));
     let mut more = true;
-    // waiting first: a checkpoint that completes in between has them in the store
+    // Read the buffer first, so that entries that a concurrent checkpoint moves are found in the store.
     while more {
         let waiting = shard
             .context
@@ -262,7 +262,7 @@ fn scan(
                 what: "an unmatched signal",
                 why: e.to_string(),
             })?;
-            // several executions of one decision are at one place: all of them, or none
+            // A decision's executions share one position, so take all of them or none.
             if more {
                 more = take(signal);
             }
@@ -294,7 +294,7 @@ fn is_erased(shard: &Shard, signal: &stored::UnmatchedSignal) -> bool {
     signal.index < shard.context.state.lock().waiting.erased_before(hash)
 }
 
-/// Of the executions in which one signal moved nothing, those whose journey names its type; all where none does.
+/// Keeps one signal's entries for the journeys that use its type, or all entries if none does.
 fn expecting(found: Vec<stored::UnmatchedSignal>, view: &View) -> Vec<stored::UnmatchedSignal> {
     let names = |s: &stored::UnmatchedSignal| {
         let workspace = view.workspace(&s.workspace);
@@ -318,7 +318,7 @@ fn did_something(decision: &Decision) -> bool {
     !decision.change.attributes.is_empty() || !decision.parts.iter().all(nothing)
 }
 
-/// As it is shown. `nothing_at_all`: not if the signal did something elsewhere.
+/// Converts an entry for the API. With `nothing_at_all`, skips a signal that had an effect elsewhere.
 fn show(
     shard: &Shard,
     from: stored::UnmatchedSignal,

@@ -19,7 +19,7 @@ use tonic::{Code, Status};
 /// Bytes of an actor's name, or of a reason.
 const TEXT_BYTES: usize = 1_024;
 
-/// A command that was checked.
+/// A validated command.
 pub(crate) struct Order {
     reference: v1::ExecutionRef,
     target: Target,
@@ -28,8 +28,6 @@ pub(crate) struct Order {
 }
 
 impl Order {
-    /// Checks a command.
-    ///
     /// # Errors
     /// A field is missing or too long.
     pub fn of(request: Option<v1::CommandRequest>, what: CommandKind) -> Result<Order, Status> {
@@ -51,7 +49,7 @@ impl Order {
         }
         let reference = request.execution.clone().unwrap_or_default();
         let target = target(request.execution)?;
-        // the reference as it was given: a repetition gives the same
+        // Use the reference as it was given, so that a retry has the same content.
         let mut content = format!("{what:?}").into_bytes();
         content.extend(reference.encode_to_vec());
         Ok(Order {
@@ -70,7 +68,7 @@ impl Order {
 }
 
 impl ExecutionsService {
-    /// Does a command where the execution is decided, and shows the execution as it is afterwards.
+    /// Runs a command on the execution's owner, and returns the updated execution.
     pub(crate) async fn command<R: Rpc<Shape = Unary, Response = v1::CommandResponse>>(
         &self,
         call: &CallContext,
@@ -168,7 +166,7 @@ impl ExecutionsService {
     }
 }
 
-/// The execution in the state that is applied here.
+/// Reads the execution from this replica's applied state.
 fn as_it_is(shard: &Arc<Shard>, target: &Target) -> Result<Found, Status> {
     let seen = ReadFreshness {
         position: v1::Position {

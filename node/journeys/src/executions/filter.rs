@@ -21,10 +21,9 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use tonic::Status;
 
-/// What is looked for.
 pub(crate) struct Filter {
     pub workspace: String,
-    /// All of them must let an execution through.
+    /// An execution must match all of these.
     parts: Vec<Criteria>,
 }
 
@@ -53,7 +52,7 @@ impl Filter {
         self.workspace.is_empty() || self.workspace == workspace
     }
 
-    /// Of a request that has only a filter.
+    /// Builds the filter from a request's `filter` field.
     ///
     /// # Errors
     /// A field is wrong.
@@ -65,7 +64,7 @@ impl Filter {
         })
     }
 
-    /// Of a request that also has the fields that were there before.
+    /// Combines a list request's `filter` with its older top-level fields.
     ///
     /// # Errors
     /// A field is wrong.
@@ -118,7 +117,7 @@ impl Filter {
         Ok(self)
     }
 
-    /// Whether it lets an execution through, as far as that can be seen without its customer.
+    /// Checks the criteria that do not need the execution's customer.
     pub fn execution(&self, e: &Execution) -> bool {
         self.parts.iter().all(|part| part.execution(e))
     }
@@ -145,16 +144,15 @@ impl Filter {
         self.parts.iter().all(|part| part.times(times))
     }
 
-    /// Whether one that has ended may be among those that are looked for.
+    /// Whether the filter can match an ended execution.
     pub fn may_have_ended(&self) -> bool {
         let inside = |s: &Stands| matches!(s, Stands::Active | Stands::Held);
         let mut parts = self.parts.iter();
         parts.all(|p| p.statuses.is_empty() || !p.statuses.iter().all(inside))
     }
 
-    /// Whether it is of a customer that is looked for, by any of their identifiers, went where the filter asks, and the condition
-    /// holds.
-    /// `known`: the customers that were looked at last.
+    /// Checks the remaining criteria: any of the customer's identifiers, the stages visited and the condition. `known` caches
+    /// the most recently read customers.
     pub fn customer(
         &self,
         shard: &Shard,

@@ -24,11 +24,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tonic::Status;
 
-/// Buckets looked at under one lock.
+/// The number of buckets to examine per lock acquisition.
 const SCAN: usize = 1_024;
 /// Ended executions read at once.
 const ENDED: usize = 1_024;
-/// How long one page is looked for: then it is answered as it is, with the token to go on.
+/// The time limit for filling a page. After it, a short page is returned with a token to continue.
 const PAGE_TIME: Duration = Duration::from_secs(1);
 
 /// The place of an execution in the list: customers by hash, the executions of each by journey and run.
@@ -47,7 +47,7 @@ sojourn_node_runtime::page_token! {
     } packed after 1
 }
 
-/// How many a page may have.
+/// Resolves a requested page size.
 ///
 /// # Errors
 /// More than allowed are asked for.
@@ -62,7 +62,7 @@ pub fn page_of(size: u32) -> Result<usize, Status> {
     }
 }
 
-/// Answers one page: shard after shard, each from its owner.
+/// Fills one page, reading each shard in turn from its owner.
 ///
 /// # Errors
 /// A field is wrong; a shard cannot be read within the deadline.
@@ -107,7 +107,7 @@ pub async fn list(
             filter: filter_hash,
         };
         if number != first && Instant::now() >= until {
-            // its time is over: this shard comes with the next page
+            // Time is up, so the next page starts with this shard.
             return Ok(v1::ListExecutionsResponse {
                 executions,
                 next_page_token: at(ListPosition::default()).encode(),
@@ -142,7 +142,7 @@ pub async fn list(
             .await?;
         bytes += bytes_of(&part.executions);
         if !executions.is_empty() && bytes > limits::PAGE_BYTES {
-            // looked at again for the next page
+            // The next page reads this shard again.
             return Ok(v1::ListExecutionsResponse {
                 executions,
                 next_page_token: at(from.unwrap_or_default()).encode(),
@@ -164,15 +164,15 @@ pub async fn list(
     })
 }
 
-/// What these take in an answer, about.
+/// The approximate encoded size of these executions.
 pub(crate) fn bytes_of(executions: &[v1::Execution]) -> usize {
     executions.iter().map(Message::encoded_len).sum()
 }
 
-/// What one shard gives to a page.
+/// One shard's contribution to a page.
 struct Scanned {
     found: Vec<v1::Execution>,
-    /// The page is full, or its time is over: this is where it ended.
+    /// Where the scan stopped, if the page filled up or timed out.
     stopped: Option<ListPosition>,
 }
 
@@ -189,7 +189,7 @@ fn scan(
     let stopped = walk(shard, filter, after, until, |_, e| {
         let state = workspace.map_or_else(Default::default, |w| w.state(&e.journey));
         let shown = execution_to(&filter.workspace, e, state);
-        // one execution is small beside a page
+        // The page may exceed its size by one execution, which is small in comparison.
         bytes += shown.encoded_len();
         found.push(shown);
         found.len() < room && bytes < limits::PAGE_BYTES

@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::time::Instant;
 use tonic::{Code, Status};
 
-/// Extra executions to rank, which replace those that change before they are read.
+/// Extra executions to rank, as replacements for any that change before they are read.
 const SPARE: usize = 8;
 /// The most consecutive empty pages. With the default deadline, they give the shards about five minutes.
 const EMPTY_PAGES: u32 = 100;
@@ -37,7 +37,7 @@ struct Rank {
     place: ListPosition,
 }
 
-/// By which time, and in which direction.
+/// The timestamp to sort by, and the direction.
 #[derive(Clone, Copy)]
 pub(crate) struct Order {
     pub by: v1::ExecutionOrder,
@@ -49,7 +49,7 @@ impl Order {
         let forward = time.unwrap_or_default();
         Rank {
             without: time.is_none(),
-            // every number has its mirror image
+            // Bitwise NOT reverses the order and, unlike negation, cannot overflow.
             time: if self.descending { !forward } else { forward },
             place,
         }
@@ -171,7 +171,7 @@ fn split_token(text: &str) -> (u32, &str) {
     parts.unwrap_or((0, text))
 }
 
-/// The rank of an execution that another node may have sent: as [`Order::of`].
+/// Like [`Order::of`], for an execution in its API form.
 fn shown_rank(order: Order, e: &v1::Execution) -> Result<Rank, Status> {
     use v1::ExecutionOrder as By;
     let id: ExecutionId = e.id.parse().map_err(|e: String| Status::internal(e))?;

@@ -24,17 +24,12 @@ use sojourn_proto::v1;
 use std::sync::Arc;
 use tonic::{Code, Status};
 
-/// An execution that was found.
 pub struct Found {
-    /// Its shard.
     pub shard: Arc<Shard>,
     /// The hash of its customer.
     pub hash: u64,
-    /// The workspace.
     pub workspace: String,
-    /// Its customer.
     pub customer: CustomerState,
-    /// The execution.
     pub execution: Arc<Execution>,
     /// The state that it was read from.
     pub position: v1::Position,
@@ -58,7 +53,6 @@ impl Found {
         workspace.map_or_else(Default::default, |w| w.state(&self.execution.journey))
     }
 
-    /// As shown.
     pub fn shown(&self) -> v1::Execution {
         execution_to(&self.workspace, &self.execution, self.journey_state())
     }
@@ -70,9 +64,7 @@ pub struct Known {
     pub shard: Arc<Shard>,
     /// The hash of the customer's key.
     pub hash: u64,
-    /// The workspace.
     pub workspace: String,
-    /// The customer's state.
     pub customer: CustomerState,
     /// The log position at which it was read.
     pub position: v1::Position,
@@ -90,7 +82,7 @@ impl From<Found> for Known {
     }
 }
 
-/// The status of something that cannot be read.
+/// Converts a read error to a gRPC status.
 pub fn unreadable(error: &ReadError) -> Status {
     if let ReadError::Behind { .. } = error {
         return with_reason(Code::Unavailable, "behind", error.to_string());
@@ -105,13 +97,12 @@ pub fn unreadable(error: &ReadError) -> Status {
 /// Which customers and runs a reference names.
 #[derive(Clone)]
 pub struct Target {
-    /// The workspace.
     pub workspace: String,
     /// The hash that selects the customer's record.
     pub hash: u64,
-    /// The id, when it was named by id.
+    /// Set if the reference is an execution ID.
     pub id: Option<ExecutionId>,
-    /// The customer, when it was named by customer.
+    /// Set if the reference names a customer.
     pub customer: Option<CustomerKey>,
     /// The journey, when the reference names a customer.
     pub journey: String,
@@ -121,7 +112,6 @@ pub struct Target {
     pub redirected: bool,
 }
 
-/// Checks a reference.
 pub fn target(reference: Option<v1::ExecutionRef>) -> Result<Target, Status> {
     let Some(r) = reference else {
         return Err(errors::invalid_field("execution", "it is missing"));
@@ -154,7 +144,7 @@ pub fn target(reference: Option<v1::ExecutionRef>) -> Result<Target, Status> {
 }
 
 impl Target {
-    /// A customer, whichever their executions are.
+    /// Targets a customer rather than one of their executions.
     pub fn of_customer(workspace: &str, key: Identifier) -> Target {
         let customer = CustomerKey::new(workspace, key);
         Target {
@@ -237,7 +227,7 @@ impl Target {
             .max_by_key(|r| (r.is_active(), r.started, r.run))
     }
 
-    /// The execution that is meant, of one of the customers of its hash.
+    /// Finds the target execution in one of the customers that share its hash.
     fn of<'a>(
         &self,
         shard: &Shard,
@@ -313,7 +303,7 @@ pub(super) fn unknown_journey(view: &View, workspace: &str, journey: &str) -> Op
     })
 }
 
-/// Reads where it may wait for the disk: who is away, and what ended, is in history.
+/// Runs a read that may block on disk, because evicted customers and ended executions are in history.
 pub async fn reading<T: Send + 'static>(
     read: impl FnOnce() -> Result<T, Status> + Send + 'static,
 ) -> Result<T, Status> {
@@ -349,7 +339,7 @@ pub async fn read_target<R: Rpc<Shape = Unary>>(
     follow(call, target.hash, attempt).await
 }
 
-/// Finds an execution in this node's replica, which may be read as `seen` says.
+/// Finds an execution in this node's replica, whose freshness is `seen`.
 pub fn find(shard: Arc<Shard>, seen: &ReadFreshness, target: &Target) -> Result<Found, Status> {
     let bucket = target.bucket(&shard)?;
     let found = target.of(&shard, &bucket).map_err(|e| unreadable(&e))?;

@@ -32,9 +32,8 @@ sojourn_node_runtime::page_token! {
     } joined by "."
 }
 
-/// What is asked for, checked.
+/// A validated timeline request.
 pub(crate) struct Asked {
-    /// Whose timeline.
     pub target: Target,
     /// The only record to read, whether or not it is a pointer.
     record: Option<CustomerKey>,
@@ -42,13 +41,11 @@ pub(crate) struct Asked {
     pub page: usize,
     newest_first: bool,
     kinds: Vec<v1::TimelineKind>,
-    /// What a token must belong to.
+    /// The hash that ties a page token to this request.
     pub filter: u64,
 }
 
 impl Asked {
-    /// Checks a request.
-    ///
     /// # Errors
     /// A field is invalid.
     pub fn of(request: &v1::TimelineRequest) -> Result<Asked, Status> {
@@ -57,7 +54,7 @@ impl Asked {
             n => n.min(limits::PAGE_MAX),
         };
         let reference = request.execution.clone().unwrap_or_default();
-        // a token is of one reference: with another's it would skip what was never shown
+        // Tie the token to its reference, since using it with another would skip entries.
         let what = v1::TimelineRequest {
             newest_first: request.newest_first,
             kinds: request.kinds.clone(),
@@ -208,7 +205,7 @@ fn timeline(
         bytes += size;
         shown.push_back((place, size, decision));
         if asked.newest_first {
-            // the records can be read forwards only
+            // Records can only be read oldest first, so keep just the last page.
             while shown.len() > page || (shown.len() > 1 && bytes > limits::PAGE_BYTES) {
                 bytes -= shown.pop_front().map_or(0, |(_, size, _)| size);
                 more = true;
@@ -250,7 +247,7 @@ fn is_bookkeeping(decision: &Decision) -> bool {
     }
 }
 
-/// Whether a decision is of a kind, as far as it concerns what is asked for.
+/// Whether the requested part of a decision is of this kind.
 fn is_of(
     kind: v1::TimelineKind,
     decision: &Decision,
@@ -288,7 +285,7 @@ fn is_of(
     }
 }
 
-/// A decision as a timeline shows it.
+/// Converts a decision to a timeline entry.
 pub fn entry(
     decision: &Decision,
     shard: u16,
@@ -323,7 +320,7 @@ pub fn entry(
     }
 }
 
-/// The id of the execution that a part is of.
+/// The ID of a part's execution.
 pub fn execution_id(decision: &Decision, part: &DecisionPart) -> ExecutionId {
     decision.execution_id(part)
 }

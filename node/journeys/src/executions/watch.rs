@@ -28,11 +28,11 @@ use v1::watch_response::What;
 
 type WatchStream = Pin<Box<dyn Stream<Item = Result<v1::WatchResponse, Status>> + Send>>;
 
-/// Answers that wait for a slow client.
+/// The number of responses buffered for a slow client.
 const AHEAD: usize = 64;
-/// A watch that finds no room is worth another try after this long: others end when their clients go.
+/// The suggested retry delay when the limit on watches is reached.
 const WATCH_AGAIN: Duration = Duration::from_secs(1);
-/// A shard without a source is looked at again after this long; sooner when an owner changes.
+/// The retry delay for a shard without a source. A change of owner ends it early.
 const AGAIN: Duration = Duration::from_millis(100);
 
 struct Filter {
@@ -81,7 +81,7 @@ service!(WatchService {
     forwarded: Arc<tokio::sync::Semaphore>,
 });
 
-/// What happens from now on.
+/// Streams new events.
 ///
 /// # Errors
 /// A field is wrong, or as many watches are open as may be.
@@ -131,10 +131,10 @@ pub(super) async fn watch(
         tx,
     });
     for shard in shards {
-        // the task ends with the stream: its sender is closed then
+        // The task ends when the stream is dropped, which closes its sender.
         tokio::spawn(watch.clone().follow(shard));
     }
-    // it would keep the connection of a node that stops
+    // An open watch would keep a stopping node's connection alive.
     let open = futures::StreamExt::take_until(
         ReceiverStream::new(rx),
         api.closing.clone().cancelled_owned(),
@@ -164,12 +164,12 @@ struct Watch {
 enum Ended {
     /// The client has gone.
     Unwanted,
-    /// It cannot be followed any more; whether it ever was.
+    /// The source is unavailable. The flag says whether it had started.
     Lost(bool),
 }
 
 impl Watch {
-    /// Follows one shard from one source after the other, until the client goes.
+    /// Follows a shard, switching sources as needed, until the client disconnects.
     async fn follow(self: Arc<Self>, shard: u16) {
         let mut version = self.api.topology.version();
         let mut first = true;
@@ -178,7 +178,7 @@ impl Watch {
             let ended = match self.api.shards.local(shard) {
                 Some(replica) => self.local(&replica, first).await,
                 None if self.call.forwarded => {
-                    // the node that handed it over looks for another source
+                    // The forwarding node finds another source.
                     let elsewhere = self.api.owners.not_owner(shard);
                     drop(self.tx.send(Err(elsewhere)).await);
                     return;
@@ -202,12 +202,12 @@ impl Watch {
         self.tx.send(Ok(response)).await.is_ok()
     }
 
-    /// That a source is there: at the beginning where it begins, later that something may have been missed.
+    /// Announces the first source's start position. For a later source, reports a possible gap instead.
     async fn begin(&self, started: v1::Position, first: bool) -> bool {
         if first {
             return self.say(What::Started(started)).await;
         }
-        // how many, nobody can say
+        // The number of missed events is unknown.
         self.say(What::Missed(0)).await
     }
 
@@ -226,7 +226,7 @@ impl Watch {
                 received = seen.recv() => received,
                 () = self.tx.closed() => return Ended::Unwanted,
                 _ = version.changed() => {
-                    // a replica that is let go says nothing any more
+                    // A removed replica sends no more events.
                     match self.api.shards.local(shard.number) {
                         Some(still) if std::ptr::eq(&*still, shard) => continue,
                         _ => return Ended::Lost(true),
@@ -258,7 +258,7 @@ impl Watch {
         }
     }
 
-    /// From the owner, or while nobody is known to be that, from a node that the layout names.
+    /// Follows a shard on its owner or, if that is unknown, on a node from the layout.
     async fn remote(&self, shard: u16, first: bool) -> Ended {
         let node = match self.api.topology.owner(shard) {
             Owner::There(node) => Some(node),
@@ -277,7 +277,7 @@ impl Watch {
         };
         let call = self.call.of_shard(shard);
         let mut onward = call.onward(self.api.topology.me, self.request.clone());
-        // it goes on as long as it is wanted
+        // A watch has no deadline.
         onward.metadata_mut().remove("grpc-timeout");
         let mut client = ExecutionsClient::new(connection.channel)
             .max_decoding_message_size(rpc::RESPONSE_BYTES);

@@ -42,12 +42,12 @@ impl JourneysService {
                 let text = format!("{name} has no version {}", request.version);
                 return Err(with_reason(Code::NotFound, "not_found", text));
             }
-            // nobody begins in a version that is not live
+            // Customers cannot enter a version that is not live.
             self.mark(call, space, request, None).await?;
             return Ok(v1::DeleteJourneyResponse {});
         }
         let position = self.mark(call, space, request, None).await?;
-        // a customer may have entered since they were counted; half of the time is left for taking it back
+        // A customer may have entered since the count. Keep half of the time for undoing the deletion.
         let until = Instant::now() + call.left() / 2;
         let behind = lagging(&self.api, position, until).await;
         let empty = match behind.first() {

@@ -10,7 +10,7 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::{stored, v1};
 use tonic::{Code, Status};
 
-/// Whether every node knows drafts, and notes and tests of versions: one of an earlier version would stop at the first.
+/// Checks that every node supports drafts, version notes and tests. An older node would stop on such an entry.
 ///
 /// # Errors
 /// Names those that do not.
@@ -23,7 +23,7 @@ pub(crate) async fn check<R>(api: &ApiContext, _: &CallContext, _: &R) -> Result
     can_be_kept(api)
 }
 
-/// The same, of the owner of the catalog alone: it would ignore what it does not know.
+/// Like [`can_be_kept`], but checks only the catalog's owner, which would ignore unknown fields.
 ///
 /// # Errors
 /// Names it.
@@ -50,7 +50,7 @@ fn updated(earlier: &[NodeId]) -> Result<(), Status> {
     ))
 }
 
-/// Saves a draft; answers the one that is there, when that is another than the caller knew.
+/// Saves a draft. On a revision conflict, returns the current draft instead.
 ///
 /// # Errors
 /// Something is wrong with the request, or there is no room.
@@ -88,13 +88,12 @@ pub(crate) async fn put(
     })
 }
 
-/// What becomes of a save.
+/// The outcome of checking a save.
 pub enum Saving {
     /// The same draft is already saved, so this is a retry.
     Same,
     /// The draft has changed since the revision that this save is based on.
     Conflict,
-    /// It is to be saved.
     Change(Box<stored::DraftChange>),
 }
 
@@ -108,7 +107,7 @@ impl Saving {
     }
 }
 
-/// Whether a draft can be saved among the others.
+/// Checks a draft against the stored ones.
 ///
 /// # Errors
 /// There is no room.
@@ -148,7 +147,7 @@ pub fn saving(
     })))
 }
 
-/// Deletes a draft, unless it is another than the caller knew.
+/// Deletes a draft if it has the expected revision.
 ///
 /// # Errors
 /// Something is wrong with the request.
@@ -193,7 +192,7 @@ fn says_the_same(now: &stored::CatalogDraft, new: &stored::CatalogDraft) -> bool
         && now.actor == new.actor
 }
 
-/// Whether its name, that of a journey or a path definition, and its size may be.
+/// Validates the name and size of a draft of a journey or path definition.
 ///
 /// # Errors
 /// What is wrong. `field` holds the name.
@@ -217,7 +216,6 @@ pub fn validate(draft: &stored::CatalogDraft, field: &'static str) -> Result<(),
     Ok(())
 }
 
-/// A draft, as shown.
 pub(crate) fn draft_to(draft: &stored::CatalogDraft) -> v1::Draft {
     v1::Draft {
         text: draft.text.clone(),
@@ -226,7 +224,7 @@ pub(crate) fn draft_to(draft: &stored::CatalogDraft) -> v1::Draft {
     }
 }
 
-/// The same without its texts.
+/// Like [`draft_to`], without the texts.
 pub(crate) fn head_to(draft: &stored::CatalogDraft) -> v1::Draft {
     v1::Draft {
         journey: draft.journey.clone(),

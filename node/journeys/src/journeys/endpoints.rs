@@ -22,23 +22,23 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tonic::Status;
 
-/// The lowest rate of an endpoint, attempts a second: one in 1,000 s.
+/// The minimum rate, in attempts per second.
 const RATE_LEAST: f64 = 0.001;
-/// The highest.
+/// The maximum rate, in attempts per second.
 const RATE_MOST: f64 = 100_000.0;
 /// The most attempts to one endpoint at once.
 const CONCURRENCY_MOST: u32 = 10_000;
-/// The most failures in a row that a breaker waits for.
+/// The highest failure threshold of a circuit breaker.
 const BREAKER_FAILURES_MOST: u32 = 1_000_000;
 /// The longest pause of a breaker: an hour.
 const BREAKER_PAUSE_MS_MOST: u32 = 3_600_000;
 
 /// Characters of the reason why an endpoint is disabled.
 const WHY_MOST: usize = 500;
-/// When it is tried again to say so in the catalog.
+/// The retry delay for recording a disabled endpoint in the catalog.
 const AGAIN: Duration = Duration::from_secs(1);
 
-/// How long the other nodes have to say how their endpoints are.
+/// How long to wait for the other nodes' endpoint states.
 const OTHERS_WITHIN: Duration = Duration::from_secs(1);
 
 /// The journeys of a workspace whose live version sends to an endpoint.
@@ -148,8 +148,7 @@ fn validate(secrets: &SecretReader, endpoint: v1::Endpoint) -> Result<v1::Endpoi
     })
 }
 
-/// The states of a workspace's endpoints: each as the node sees it that has most trouble with it, with the webhooks of all
-/// nodes. Another node that does not answer soon is left out.
+/// Each endpoint's worst state on any node, with webhook counts summed over all nodes. Slow nodes are left out.
 pub(crate) async fn states(
     api: &ApiContext,
     call: &CallContext,
@@ -179,7 +178,7 @@ pub(crate) async fn states(
     states
 }
 
-/// Adds what another node says of an endpoint.
+/// Merges in another node's state of an endpoint.
 pub fn add(known: &mut v1::EndpointState, other: v1::EndpointState) {
     let trouble = |s: &v1::EndpointState| {
         let breaker = match s.breaker() {
@@ -205,7 +204,7 @@ pub fn add(known: &mut v1::EndpointState, other: v1::EndpointState) {
     (known.done, known.failed) = (done, failed);
 }
 
-/// What is to be written when an endpoint wants nothing any more; `None`: it is not as it was given any more.
+/// The change that disables an endpoint after 410 Gone; `None` if the endpoint has changed since.
 pub(crate) fn disabled(
     now: &CatalogState,
     workspace: &str,
@@ -235,7 +234,7 @@ pub(crate) fn disabled(
 /// knows, even after a restart.
 pub(super) async fn disable_gone(api: Arc<ApiContext>, gone: &mut mpsc::UnboundedReceiver<Gone>) {
     while let Some(gone) = gone.recv().await {
-        // an owner of an earlier version would put it again instead
+        // An older owner would save the endpoint again instead of disabling it.
         api.catalog
             .level()
             .wait_for(Feature::DisabledEndpoints)

@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-/// Shards without a replica here are asked for at most this long where figures need not be exact.
+/// How long an approximate count waits for shards without a local replica.
 const LOOSE_WITHIN: Duration = Duration::from_secs(1);
 
 /// The counters of a journey in every shard, linearizable, and the positions that they are exact for.
@@ -42,7 +42,7 @@ pub async fn exact(
     Ok((all, positions))
 }
 
-/// The same without the shards that have no owner, which are named.
+/// Like [`exact`], but skips and lists the shards that have no owner.
 ///
 /// # Errors
 /// An answer cannot be read.
@@ -74,8 +74,8 @@ pub async fn present(
     Ok((all, positions, missing))
 }
 
-/// The counters of a journey (empty: of all) as this node knows them: of its own replicas as they are, of other shards
-/// from their owners, if they answer soon.
+/// Approximate counters for a journey, or for all if its name is empty. They come from local replicas, or else from owners that
+/// respond promptly.
 pub async fn loose(api: &ApiContext, call: &CallContext, workspace: &str, journey: &str) -> Tally {
     let until = call.until.min(Instant::now() + LOOSE_WITHIN);
     let call = &CallContext { until, ..*call };
@@ -140,7 +140,7 @@ async fn of_shard(
     }
 }
 
-/// `None`: it gave no answer, or does not own the shard.
+/// Returns `None` if the node does not respond or does not own the shard.
 async fn ask(
     api: &ApiContext,
     call: &CallContext,

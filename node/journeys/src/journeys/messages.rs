@@ -81,7 +81,7 @@ pub fn stage_and_label(
     Some((message.stage, message.label))
 }
 
-/// The counts of one version, or (0) of all. Messages that the live version no longer has come last, without a place.
+/// The counts of one version, or of all for version 0. Messages that the live version no longer has come last, without a place.
 pub(super) fn message_counts(
     journey: &JourneyView,
     tally: &Tally,
@@ -125,7 +125,7 @@ pub(super) fn message_counts(
     rows.into_iter().map(to_proto).collect()
 }
 
-/// The capped entry rules of one version, or (0) of the live one.
+/// The capped entry rules of a version. 0 means the live one.
 pub(super) fn entry_caps(
     workspace: &str,
     journey: &JourneyView,

@@ -245,7 +245,7 @@ impl JourneysService {
     }
 }
 
-/// A journey as it is published.
+/// Looks up a published journey.
 ///
 /// # Errors
 /// There is none of this name.
@@ -364,7 +364,7 @@ impl JourneysService {
         if request.values {
             let found = found.clone();
             let read = tokio::task::spawn_blocking(move || document::to_json(&found.text));
-            // a text that cannot be read has none
+            // An unparsable text has no values.
             values = read.await.ok().flatten().unwrap_or_default();
         }
         Ok(v1::GetJourneyResponse {

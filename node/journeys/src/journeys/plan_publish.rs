@@ -42,7 +42,7 @@ pub(crate) fn numbered<'a>(
     }
 }
 
-/// Plans a text that could be published.
+/// Previews publishing a valid definition.
 ///
 /// # Errors
 /// The figures of those inside cannot be read.
@@ -98,7 +98,7 @@ pub(crate) async fn plan(
     })
 }
 
-/// Who is inside now.
+/// The counts of active executions.
 #[derive(Default)]
 struct Inside {
     versions: BTreeMap<u32, u64>,
@@ -115,7 +115,7 @@ impl Inside {
                 inside.versions.insert(*version, of_version.active());
             }
             for (stage, counted) in &of_version.stages {
-                // those who ended in an end stage count as being there
+                // The stage counters include executions that ended there.
                 let outcomes = of_version.outcomes.iter();
                 let ended =
                     outcomes.filter(|((s, _, at), _)| *s == Status::Completed && at == stage);
@@ -154,7 +154,7 @@ impl Inside {
         format!("{who} in the journey and {stay} {where_}; {new}")
     }
 
-    /// The stages of both texts, then those of earlier versions with somebody in them.
+    /// The stages of both definitions, followed by the occupied stages of earlier versions.
     fn stages(&self, changes: &Changes) -> Vec<v1::PlannedStage> {
         let here = |stage: &str| {
             let versions = self.stages.get(stage);

@@ -21,7 +21,7 @@ use sojourn_proto::{stored, v1};
 use tonic::{Code, Status};
 
 impl JourneysService {
-    /// Checks what this node can say before the owner of the catalog is asked.
+    /// The checks that run before the request is forwarded to the catalog's owner.
     ///
     /// # Errors
     /// Something is too long, or a node of an earlier version would ignore it or could not run the journey.

@@ -22,11 +22,11 @@ use std::sync::Arc;
 
 const MANUAL: &str = "a manual operation, which is not replayed";
 
-/// What can be run again, in the order of its times.
+/// A customer's replayable steps, in time order.
 #[derive(Default)]
 pub(crate) struct Recorded {
     pub(crate) steps: Vec<ReplayStep>,
-    /// What cannot, and how often.
+    /// The counts of inputs that cannot be replayed, by reason.
     pub(crate) without: BTreeMap<String, u64>,
     /// The actions without a result so far, by execution ID and number.
     awaited: HashMap<(String, u64), Awaited>,

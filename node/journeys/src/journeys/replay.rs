@@ -34,7 +34,7 @@ use std::sync::Arc;
 use std::time::Instant;
 use tonic::{Code, Status};
 
-/// Both texts, and whose customers.
+/// The two definitions to compare, and the customers to replay.
 struct Asked {
     filter: Filter,
     live: Arc<Compiled>,
@@ -116,7 +116,7 @@ pub(crate) async fn replay(
     Ok(all)
 }
 
-/// The part of a shard of all customers that are looked at.
+/// One shard's share of the customer limit.
 fn quota(limit: usize, shard: u16, shards: u16) -> usize {
     let shards = usize::from(shards.max(1));
     limit / shards + usize::from(usize::from(shard) < limit % shards)
@@ -289,7 +289,7 @@ fn customers(
 #[derive(Default)]
 struct LeftOut(BTreeMap<String, (u64, Option<v1::Identifier>)>);
 
-/// Reasons that one shard names; those of a text that never rests have the customer in them.
+/// The maximum number of distinct reasons per shard. Errors about endless loops name the customer, so each is distinct.
 const REASONS: usize = 20;
 
 impl LeftOut {

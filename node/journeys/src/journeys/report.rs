@@ -8,7 +8,7 @@ use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_proto::v1;
 use tonic::Status;
 
-/// Adds what is not counted all along, but seen by looking at those inside.
+/// Adds the metrics that have no counters, by scanning the active executions.
 pub(crate) async fn look_inside(
     api: &ApiContext,
     call: &CallContext,

@@ -29,10 +29,10 @@ use std::time::Duration;
 use tokio::sync::SemaphorePermit;
 use tonic::{Code, Status};
 
-/// After which time one who found no room tries again.
+/// The suggested retry delay when no permit is free.
 const RETRY: Duration = Duration::from_millis(500);
 
-/// Room to run a journey beside what the node has to do.
+/// Acquires a permit, which keeps test runs from crowding out the node's other work.
 ///
 /// # Errors
 /// There is none for as long as the call may take.

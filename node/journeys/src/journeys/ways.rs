@@ -8,8 +8,8 @@ use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Adds them to the flows of a report of this version, or (0) of all: each version numbers its own ways, so those of the
-/// others are looked for in the live one.
+/// Adds transition counts to a report on one version, or on all for version 0. Each version numbers its own transitions, so
+/// those of other versions are matched to the live one's.
 pub(crate) fn add_ways(
     report: &mut v1::ReportResponse,
     journey: &JourneyView,
@@ -20,7 +20,7 @@ pub(crate) fn add_ways(
     let compiled = |version: u32| -> Option<&Arc<Compiled>> {
         journey.versions.get(&version)?.compiled.as_ref().ok()
     };
-    // by (from, to, by hand, place)
+    // Keyed by source, target, whether the move was manual, and place.
     let mut ways: BTreeMap<(&str, &str, bool, String), u64> = BTreeMap::new();
     for ((.., of), counted) in &tally.0 {
         if counted.ways.is_empty() || (version != 0 && version != *of) {

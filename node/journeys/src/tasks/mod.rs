@@ -25,12 +25,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use tonic::Status;
 
-/// Tasks of one answer, where the request says nothing, and at most.
+/// The default and maximum number of tasks in a response.
 const LISTED: [usize; 2] = [100, 1_000];
 
 service!(TasksService);
 
-/// The action of an item, if it is owed still.
+/// An item's action, if it is still pending.
 pub(crate) fn owed(shard: &Shard, item: &WorkItem) -> Option<Owed> {
     open(shard, item).map(|(owed, _)| owed)
 }

@@ -38,15 +38,15 @@ use tokio::time::Instant;
 use tonic::Status;
 use v1::call_result::What as Came;
 
-/// How long a call may take, in milliseconds, where the worker does not say.
+/// The default lease.
 const LEASE_MS: u32 = 60_000;
-/// At most: a day.
+/// The longest lease: one day.
 const LEASE_MS_MOST: u32 = 86_400_000;
-/// Calls at once.
+/// The maximum number of calls that a worker takes at once.
 const MOST: usize = 1_000;
-/// How long one waits for calls before looking again by itself.
+/// How long to wait for a notification before polling for calls anyway.
 const LOOK_AGAIN: Duration = Duration::from_secs(20);
-/// After a node that was asked could not answer.
+/// The retry delay after a request to another node fails.
 const PAUSE: Duration = Duration::from_secs(1);
 
 service!(WorkersService);
@@ -210,7 +210,7 @@ impl WorkersService {
             .await
     }
 
-    /// Calls of all nodes that are there now.
+    /// Takes the available calls from all nodes.
     async fn take_all(
         &self,
         call: &CallContext,
@@ -233,7 +233,7 @@ impl WorkersService {
                 look: false,
                 ..request.clone()
             };
-            // what another node gave and could not say goes to somebody else when its time is over
+            // If a node's response is lost, its calls are offered again when their leases expire.
             if let Ok(answer) = self.ask(node, call, &asked).await {
                 calls.extend(answer.calls);
             }
@@ -241,7 +241,7 @@ impl WorkersService {
         calls
     }
 
-    /// Waits until there may be something.
+    /// Waits until calls may be available.
     async fn wait(
         &self,
         call: &CallContext,
@@ -277,7 +277,7 @@ impl WorkersService {
                 match self.ask(node, &waiting, look).await {
                     Ok(answer) if answer.some => {}
                     Ok(_) => std::future::pending().await,
-                    // it is asked again later, by who waits again
+                    // The next wait retries this node.
                     Err(_) => tokio::time::sleep(PAUSE).await,
                 }
             })
@@ -372,7 +372,7 @@ impl WorkersService {
             accepted,
             why: why.to_owned(),
         };
-        // A new owner may not have looked at this customer yet, but knows what is owed.
+        // A new owner may not have put this call on its work board yet, but has it in the customer's record.
         let space = workspace(&request.workspace)?;
         let found = find_call(&shard, space, hash, &id).await?;
         if let Some(Came::ExtendMs(ms)) = given.what {

@@ -58,7 +58,7 @@ impl WorkersService {
         Ok(until_lapsed(Box::pin(stream), &self.api, admission))
     }
 
-    /// Gives calls to a worker and takes its results, until it goes.
+    /// Delivers calls to a worker and records its results, until it disconnects.
     async fn serve_worker(
         &self,
         opened: CallContext,
@@ -67,7 +67,7 @@ impl WorkersService {
         answers: mpsc::Sender<Result<v1::WorkResponse, Status>>,
     ) {
         let capacity = (subscribe.capacity as usize).clamp(1, MOST);
-        // what it has not answered, also when its time is over: it is busy with it, or hangs
+        // Unanswered calls count even after their leases expire, since the worker is still busy with them or hung.
         let mut has: HashSet<String> = HashSet::new();
         let say = async |what| {
             answers
@@ -93,7 +93,7 @@ impl WorkersService {
             let space = workspace(&subscribe.workspace).unwrap_or("default");
             let call = opened.renewed(Instant::now());
             if free > 0 {
-                // not to be cancelled: what was taken would be lost until its time is over
+                // Do not cancel this: calls already taken would be stuck until their leases expire.
                 let taken = self.take_all(&call, &asked, space).await;
                 let some = !taken.is_empty();
                 for one in taken {
@@ -124,7 +124,7 @@ impl WorkersService {
                 () = self.api.closing.cancelled() => None,
             };
             let Some(Ok(v1::WorkRequest { what: Some(what) })) = message else {
-                // it has gone, or says what nobody understands
+                // The worker has disconnected or sent an invalid message.
                 return self
                     .give_back(&opened.renewed(Instant::now()), &subscribe, has)
                     .await;
@@ -163,7 +163,7 @@ impl WorkersService {
         }
     }
 
-    /// What a worker had that is gone is for others at once.
+    /// Releases a disconnected worker's calls to other workers immediately.
     async fn give_back(&self, call: &CallContext, subscribe: &v1::Subscribe, has: HashSet<String>) {
         for id in has {
             let request = v1::SettleCallRequest {
@@ -174,7 +174,7 @@ impl WorkersService {
                 }),
                 worker: subscribe.worker.clone(),
             };
-            // where nobody hears of it, its time ends by itself
+            // If this fails, the lease expires anyway.
             let _ = self.settled(call, &request).await;
         }
     }

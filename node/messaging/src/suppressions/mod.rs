@@ -31,7 +31,7 @@ service!(SuppressionsService);
 pub(crate) const READER: &str = "unsubscribe link";
 const NEEDS: Option<Feature> = Some(Feature::Suppressions);
 
-/// Takes a cluster that has no list yet for one with an empty list.
+/// Treats a cluster that has no list yet as having an empty one.
 fn or_empty<T: Default>(result: Result<T, Status>) -> Result<T, Status> {
     match result {
         Err(status) if errors::reason(&status).as_deref() == Some("earlier_version") => {

@@ -28,8 +28,8 @@ pub struct Listen {
     /// An HTTP port that serves only signal intake and email links. Default: none. Since 0.2.
     #[serde(default, deserialize_with = "reading::optional_address_in_file")]
     pub public: Option<SocketAddr>,
-    /// The host under which clients and other nodes reach this one. Default: the address that it listens on; the host's
-    /// name when it listens on all. Since 0.1.
+    /// The host at which clients and other nodes reach this one. Default: the listening address, or the host name when
+    /// listening on all interfaces. Since 0.1.
     pub advertise: Option<String>,
     /// The URL at which the outside world reaches the public port, or the HTTP port if there is none. It appears in hook
     /// URLs and email links. Default: none. Since 0.1.
@@ -49,7 +49,7 @@ pub struct Listen {
     pub public_tls: Option<ClientTls>,
     /// Allows the public port to be used without TLS. Default: the same as `plain`. Since 0.2.
     pub public_plain: Option<bool>,
-    /// TLS between nodes, both sides with a certificate. Default: none. Since 0.1.
+    /// Mutual TLS between nodes. Default: none. Since 0.1.
     pub peer_tls: Option<PeerTls>,
     /// Allows traffic between nodes without TLS. Default: false. Since 0.2.
     pub peer_plain: bool,
@@ -73,8 +73,8 @@ pub struct ClientTls {
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
 pub struct PeerTls {
-    /// This node's certificate and those between it and the authority: for both directions, and for the host under which
-    /// others reach it. Since 0.1.
+    /// This node's certificate and any intermediates. It must be valid as both client and server, and for the advertised host.
+    /// Since 0.1.
     pub cert: PathBuf,
     /// Its private key. Since 0.1.
     pub key: PathBuf,

@@ -1,5 +1,3 @@
-//! Configuration: flags, file, defaults.
-
 use crate::config::{Config, Flags};
 
 #[test]

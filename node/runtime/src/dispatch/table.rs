@@ -214,7 +214,6 @@ pub trait Respond<R: Rpc> {
     /// The handler's result.
     type Output;
 
-    /// Encodes it.
     fn reply(output: Self::Output) -> Reply;
 }
 

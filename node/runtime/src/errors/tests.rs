@@ -1,5 +1,3 @@
-//! What callers get.
-
 use crate::errors::{invalid, invalid_field, item_error, reason, status_of};
 use sojourn_engine::convert::signal::Violation;
 use sojourn_engine::request::Reply;
@@ -7,7 +5,7 @@ use std::time::Duration;
 use tonic::Status;
 use tonic_types::{ErrorDetails, StatusExt};
 
-/// What clients take of trailers by default.
+/// The default limit on trailers in gRPC clients.
 const TRAILERS: usize = 8_192;
 
 fn trailer_bytes(status: &Status) -> usize {

@@ -13,12 +13,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tonic::transport::{Channel, Endpoint};
 
-/// Connecting may take this long.
+/// The connection timeout.
 const CONNECT_WITHIN: Duration = Duration::from_secs(1);
-/// A connection on which nothing comes is asked after this long, and given up after as much again.
+/// Both the idle time before a keep-alive ping and the ping's timeout.
 const KEEP_ALIVE: Duration = Duration::from_secs(1);
 
-/// The connections of this node.
 pub struct Connections {
     topology: Arc<Topology>,
     transport: Arc<PeerTransport>,
@@ -26,17 +25,15 @@ pub struct Connections {
     public: Mutex<HashMap<NodeId, Connection>>,
 }
 
-/// A connection.
 #[derive(Clone)]
 pub struct Connection {
     /// Where clients reach the node, host:port.
     pub address: String,
-    /// The connection; it is made again by itself when it breaks.
+    /// Reconnects automatically.
     pub channel: Channel,
 }
 
 impl Connections {
-    /// None yet; which nodes there are is known to `topology`.
     pub fn new(topology: Arc<Topology>, transport: Arc<PeerTransport>) -> Connections {
         Connections {
             topology,

@@ -12,8 +12,8 @@ use tokio::time::Instant;
 use tonic::metadata::{MetadataMap, MetadataValue};
 use tonic::{Extensions, Request, Status};
 
-/// The metadata key of a call that a node forwards: the id of that node. It is not forwarded again. Believed only on the peer
-/// port, see [`FromPeer`].
+/// The metadata key with the forwarding node's ID, which prevents a second hop. It is trusted only on the peer port; see
+/// [`FromPeer`].
 pub const FORWARDED: &str = "sojourn-forwarded";
 /// The metadata key that identifies the original caller of a forwarded call. Without it, the node acts for itself.
 pub const CALLER: &str = "sojourn-caller";
@@ -21,29 +21,28 @@ pub const CALLER: &str = "sojourn-caller";
 pub const SHARD: &str = "sojourn-shard";
 /// The metadata key of a forwarded call that has followed a pointer.
 const RECORD: &str = "sojourn-record";
-/// What is waited for is given up this much before the caller gives up, so that the answer still arrives, also from a busy
-/// machine. At most a tenth of the call's time.
+/// How long before the caller's deadline we stop waiting, so that the response arrives in time even on a busy machine. It is
+/// capped at a tenth of the call's timeout.
 const MARGIN: Duration = Duration::from_millis(250);
 
-/// Marks requests that came over the peer port. Only there may a caller say that it is a node: the public port is open to
-/// every program.
+/// Marks requests that came over the peer port. Only these may claim to be from a node, since any program can reach the public
+/// port.
 #[derive(Clone, Copy, Debug)]
 pub struct FromPeer;
 
-/// One call.
 #[derive(Clone, Copy, Debug)]
 pub struct CallContext {
     /// Who made it.
     pub caller: Caller,
-    /// How long it may take, from when it came.
+    /// The call's timeout, counted from its arrival.
     pub within: Duration,
     /// Whether the caller set a deadline.
     pub has_deadline: bool,
-    /// When the caller gives up.
+    /// The caller's deadline.
     pub last: Instant,
-    /// Until when something is waited for that would cure it: a little before that.
+    /// The deadline for waits and retries, slightly before `last`.
     pub until: Instant,
-    /// Another node handed it over.
+    /// Whether another node forwarded the call.
     pub forwarded: bool,
     /// It concerns this shard only.
     pub shard: Option<u16>,
@@ -122,13 +121,12 @@ impl CallContext {
         }
     }
 
-    /// When the answer leaves, whatever it says: a little after what was waited for has been given up, so that this can be
-    /// answered, and before the caller gives up.
+    /// The latest time to respond: after `until`, so that a timeout can be reported, but before the caller's deadline.
     pub fn answer_by(&self) -> Instant {
         self.until + self.last.saturating_duration_since(self.until) / 4
     }
 
-    /// The same for one signal of a stream, which comes later and has the usual time.
+    /// The context for a later signal on a stream, with a fresh default deadline.
     pub fn renewed(self, now: Instant) -> CallContext {
         let within = limits::DEADLINE;
         CallContext { within, ..self }.begun(now)
@@ -147,7 +145,7 @@ impl CallContext {
         }
     }
 
-    /// How long it may still take, if its answer is to arrive.
+    /// The remaining time for work, allowing for the response to arrive.
     pub fn left(&self) -> Duration {
         self.answer_by().saturating_duration_since(Instant::now())
     }
@@ -170,7 +168,7 @@ impl CallContext {
         }
     }
 
-    /// The same, concerning one shard only.
+    /// Restricts the call to one shard.
     pub fn of_shard(self, shard: u16) -> CallContext {
         CallContext {
             shard: Some(shard),
@@ -211,7 +209,7 @@ pub fn trace_of(headers: &http::HeaderMap) -> Option<TraceParent> {
     TraceParent::parse(only.to_str().ok()?)
 }
 
-/// How long a call may take: what its `grpc-timeout` says, within our limits.
+/// The call's `grpc-timeout`, clamped to our limits.
 fn deadline(metadata: &MetadataMap) -> Option<Duration> {
     metadata
         .get("grpc-timeout")

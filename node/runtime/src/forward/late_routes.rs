@@ -8,21 +8,20 @@ use tonic::Status;
 use tonic::service::Routes;
 use tower::ServiceExt;
 
-/// Until the services are there, each call is answered that the node is starting.
+/// Until the services are set, every call gets an error saying that the node is starting.
 #[derive(Clone, Default)]
 pub struct LateRoutes(Arc<OnceLock<axum::Router>>);
 
 impl LateRoutes {
-    /// What the port serves from the beginning.
+    /// The routes to serve as soon as the port opens.
     pub fn routes(&self) -> Routes {
         let late = self.clone();
         let served = move |request: Request| late.clone().answer(request);
         axum::Router::new().fallback(served).into()
     }
 
-    /// The services, once they can be made.
     pub fn set(&self, services: Routes) {
-        // set once, at the end of the start
+        // This is called only once, at the end of startup.
         let _ = self.0.set(services.prepare().into_axum_router());
     }
 

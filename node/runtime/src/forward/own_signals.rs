@@ -13,19 +13,17 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-/// How long one may wait for an owner.
+/// How long a signal may wait for its shard to have an owner.
 const WITHIN: Duration = Duration::from_secs(10);
 
-/// Sends them.
 pub struct OwnSignals {
-    /// Not kept alive by it: the shards, which the queues have, have this.
+    /// Weak to avoid a cycle: the queue holds the shards, which hold this.
     queue: Weak<ForwardQueue>,
     router: Arc<SignalRouter>,
     catalog: Arc<Catalog>,
 }
 
 impl OwnSignals {
-    /// Through these queues.
     pub fn new(
         queue: &Arc<ForwardQueue>,
         router: &Arc<SignalRouter>,

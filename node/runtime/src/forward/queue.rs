@@ -26,12 +26,11 @@ use std::time::Duration;
 use tokio::sync::{Notify, mpsc};
 use tokio::time::Instant;
 
-/// A full limit is worth another try after this long.
+/// The suggested retry delay when a limit is reached.
 const RETRY_AFTER: Duration = Duration::from_millis(20);
 
-/// What happens to the queues.
 pub(super) enum Event {
-    /// A signal is handed over to them.
+    /// A signal was submitted.
     Handed(Item),
     /// Another node answers.
     Acks(Vec<v1::Ack>),
@@ -46,7 +45,6 @@ pub(super) enum Event {
     },
 }
 
-/// One signal.
 pub(super) struct Item {
     number: u64,
     customer: Arc<CustomerKey>,
@@ -54,15 +52,15 @@ pub(super) struct Item {
     responder: Responder,
     until: Instant,
     bytes: usize,
-    /// It is with a customer or node that will answer.
+    /// Whether it is in flight to a local customer or another node.
     under_way: bool,
-    /// Another node may have decided it and has not answered.
+    /// Whether another node may have processed it without responding.
     maybe: bool,
-    /// It was with its customer on this node before; others may come back behind it that were before it.
+    /// Whether a local customer returned it. Earlier signals may still be returned after it.
     came_back: bool,
 }
 
-/// What the queues hold, by number and bytes.
+/// The number and size of the queued signals.
 #[derive(Default)]
 struct Held {
     signals: usize,
@@ -71,11 +69,11 @@ struct Held {
     customers: HashMap<u64, usize>,
 }
 
-/// The path of signals through this node: at once to their customer here, else into the queues.
+/// Delivers signals directly to local customers when possible, and otherwise queues them.
 pub struct ForwardQueue {
     shards: Arc<Shards>,
     disk_full: Arc<AtomicBool>,
-    /// By shard: signals in the queues. While there are none, nothing can be overtaken, and no customer is looked up.
+    /// The number of queued signals per shard. At zero, nothing can be overtaken, so the customer lookup is skipped.
     waiting: Vec<AtomicUsize>,
     numbers: AtomicU64,
     held: Mutex<Held>,
@@ -117,8 +115,8 @@ impl ForwardQueue {
         self.freed.notify_waiters();
     }
 
-    /// Sends a signal to its customer, wherever that one is decided, in the order of the calls. While no node owns the
-    /// shard it waits until `until`, and is answered `NotOwner` then. Refused at once when too much is under way.
+    /// Sends a signal to its customer's owner, preserving call order. If the shard still has no owner at `until`, the reply is
+    /// `NotOwner`. Fails immediately under overload.
     pub fn submit(
         self: &Arc<Self>,
         customer: CustomerKey,
@@ -167,8 +165,8 @@ impl ForwardQueue {
         let shard = usize::from(self.shards.of(hash));
         let waiting = self.waiting.get(shard);
         waiting.is_some_and(|n| n.load(Ordering::Acquire) > 0)
-            // only of the same customer something can be overtaken: were all of the shard to wait behind these, the queues
-            // would not be empty again before a moment without load
+            // Order matters only per customer. If the whole shard queued behind these signals, the queues would never drain
+            // under load.
             && self.held.lock().customers.contains_key(&hash)
     }
 
@@ -220,11 +218,11 @@ impl ForwardQueue {
             maybe: false,
             came_back,
         };
-        // without a forwarder the node stops: what is dropped answers *unknown*, and is
+        // The forwarder is gone only when the node is stopping. A dropped signal reports an unknown outcome.
         let _ = self.events.send(Event::Handed(item));
     }
 
-    /// Answers a signal and lets its room go.
+    /// Replies to a signal and releases its share of the limits.
     fn reply(&self, item: Item, reply: Reply) {
         {
             let mut held = self.held.lock();
@@ -249,7 +247,7 @@ impl ForwardQueue {
 impl TakeBack for ForwardQueue {
     fn take_back(&self, request: Undelivered, number: u64, until: Instant) {
         let bytes = bytes_of(&request.input);
-        // it had its place before
+        // The signal was already admitted, so the limits do not apply.
         let _ = self.hold(request.customer.hash, bytes, true);
         self.hand_over(request, number, until, bytes, true);
     }
@@ -275,7 +273,7 @@ pub fn bytes_of(input: &Input) -> usize {
     }
 }
 
-/// Hands a request to its customer on this node; refused ones come back with their answer.
+/// Submits a request to a local customer. A refused request is returned with its reply.
 ///
 /// # Errors
 /// This node does not own the shard, or too much is under way.
@@ -301,7 +299,7 @@ pub fn submit_here(
                     let responder = responder.observed_by(shards.signal_types.clone());
                     return shard.customers.submit(customer, input, responder);
                 }
-                // it is nothing to who does not own the shard
+                // A node that does not own the shard reports that instead of overload.
                 Some(_) if shard.customers.session().is_none() => Reply::NotOwner,
                 Some((cause, retry_after)) => Reply::Overloaded { cause, retry_after },
             }

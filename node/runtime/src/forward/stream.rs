@@ -21,32 +21,30 @@ use tokio_util::sync::CancellationToken;
 use tonic::metadata::MetadataValue;
 use tonic::{Request, Streaming};
 
-/// Opening the stream may take this long.
+/// The timeout for opening a stream.
 const OPEN_WITHIN: Duration = Duration::from_secs(2);
-/// Why a stream ends that is given up.
+/// The error of an abandoned stream.
 const LOST: &str = "the node cannot be reached";
-/// Signals that are given to the stream at once.
+/// The maximum number of signals written to the stream at once.
 const AT_ONCE: usize = 256;
 
-/// An open stream.
 struct Open {
-    /// Bounded by what may be under way at all: to wait here would keep acks from being read, and the other side from
-    /// going on.
+    /// The in-flight limit bounds this channel. Blocking on it would stop acks from being read, and so stall the other node.
     requests: mpsc::UnboundedSender<v1::StreamRequest>,
     acks: Streaming<v1::StreamResponse>,
     given: Arc<Mutex<Given>>,
 }
 
-/// What the connection has got.
+/// The signals that have been written to the connection.
 #[derive(Default)]
 struct Given {
     /// The numbers of its signals that are not answered.
     numbers: HashSet<u64>,
-    /// It gets nothing more: the rest is known not to be sent.
+    /// Once this is set, the remaining signals are known not to have been sent.
     closed: bool,
 }
 
-/// Carries signals to a node until there are no more and all are answered, or it is given up.
+/// Forwards signals to a node until the input ends and all are answered, or the stream is abandoned.
 pub(super) async fn run(
     me: NodeId,
     connection: Connection,
@@ -108,7 +106,7 @@ async fn open(me: NodeId, connection: &Connection) -> Result<Open, String> {
     let mut client = SignalsClient::new(connection.channel.clone())
         .max_decoding_message_size(limits::ANSWER_BYTES)
         .max_encoding_message_size(limits::MESSAGE_BYTES);
-    // nothing is given to it before it is open: what waits until then is known not to be sent
+    // Write nothing until the stream is open, so that a failure here leaves no outcome unknown.
     let acks = client.stream(request).await;
     Ok(Open {
         requests,
@@ -119,7 +117,7 @@ async fn open(me: NodeId, connection: &Connection) -> Result<Open, String> {
     })
 }
 
-/// Why a stream broke, what is unknown by that, and what was not sent.
+/// Why a stream broke, the signals with an unknown outcome, and those that were never sent.
 type Broken = (String, HashSet<u64>, HashSet<u64>);
 
 /// Carries signals on one stream; `None` when there are no more and all are answered.
@@ -135,7 +133,7 @@ async fn carry(
     let why = loop {
         for signal in batch.drain(..) {
             waiting.insert(signal.number);
-            // one that has ended says so by its acks
+            // If the stream has ended, reading its acks reports that.
             let _ = stream.requests.send(signal);
         }
         if !more && waiting.is_empty() {

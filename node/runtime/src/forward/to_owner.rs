@@ -23,21 +23,21 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::{Code, Status};
 
-/// A call that could not be done is tried again after this long; sooner when an owner changes.
+/// The delay between attempts. A change of owner ends it early.
 const AGAIN: Duration = Duration::from_millis(25);
-/// A replica that is not the owner is waited for at most this part of the time that is left; then the owner is asked.
+/// A read waits for a follower for the remaining time divided by this, and then asks the owner.
 const PATIENCE_PART: u32 = 2;
 
 /// Whether a call may be made twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// It changes nothing: asked again wherever it got no answer.
+    /// It has no side effects, so it is retried if there is no response.
     Read,
-    /// It changes something: without an answer its outcome is unknown.
+    /// It has side effects, so a missing response leaves its outcome unknown.
     Change,
 }
 
-/// What a read shows.
+/// How current the state behind a read is.
 #[derive(Clone, Copy, Debug)]
 pub struct ReadFreshness {
     /// The position of the state.
@@ -132,7 +132,7 @@ impl Owners {
                 }
             };
             if !wait(call, news).await {
-                // that no node leads is the symptom: its cause says what to do
+                // The missing leader is only a symptom, so report its cause, which the operator can act on.
                 let lost = changes::catalog_lost(
                     &self.membership.catalog.group().members().voters,
                     &auto_rebalance::away(&self.membership),
@@ -179,7 +179,7 @@ impl Owners {
                 let asked = self.send(node, call, request);
                 let asked = tokio::time::timeout(within, asked).await;
                 match asked {
-                    // another replica may show it, or its owner
+                    // Try another replica, or the owner.
                     Err(_) => {}
                     Ok(Err(status)) if errors::is_not_owner(&status) || !was_answered(&status) => {}
                     Ok(answer) => return answer,
@@ -293,7 +293,7 @@ impl Owners {
     }
 }
 
-/// What this replica shows now.
+/// The freshness of this replica's state.
 fn seen(replica: &Shard) -> ReadFreshness {
     let age = replica.group.age();
     ReadFreshness {
@@ -301,7 +301,7 @@ fn seen(replica: &Shard) -> ReadFreshness {
             shard: replica.number.into(),
             index: replica.context.state.lock().applied,
         },
-        // one that has heard of no other since it was opened may be of any age
+        // A replica that has had no contact since it opened may be arbitrarily stale.
         age_ms: age.map_or(i64::MAX, |a| {
             i64::try_from(a.as_millis()).unwrap_or(i64::MAX)
         }),
@@ -315,7 +315,7 @@ pub async fn applied(replica: &Shard, index: u64, until: Instant) -> bool {
     matches!(tokio::time::timeout_at(until, reached).await, Ok(Ok(_)))
 }
 
-/// Whether a call that failed is made again; else its error.
+/// Decides whether to retry a failed call, and otherwise returns its error.
 fn again(call: &CallContext, kind: Kind, forwarded: bool, status: Status) -> Result<(), Status> {
     if call.forwarded {
         return Err(status);
@@ -335,7 +335,7 @@ fn again(call: &CallContext, kind: Kind, forwarded: bool, status: Status) -> Res
     }
 }
 
-/// Whether the other node answered this; else the connection to it failed.
+/// Whether the other node returned this status, as opposed to the transport.
 fn was_answered(status: &Status) -> bool {
     let of_connection = matches!(
         status.code(),
@@ -348,7 +348,7 @@ fn was_answered(status: &Status) -> bool {
     status.source().is_none() && (!of_connection || errors::reason(status).is_some())
 }
 
-/// Whether there was no connection.
+/// Whether the call failed before a connection was made.
 fn was_not_sent(status: &Status) -> bool {
     let mut cause = status.source();
     while let Some(error) = cause {
@@ -360,13 +360,13 @@ fn was_not_sent(status: &Status) -> bool {
     false
 }
 
-/// Waits for news, or a little; says whether there is still time.
+/// Waits for a change or a short delay, and returns whether any time remains.
 pub async fn wait<T>(call: &CallContext, news: impl Future<Output = T>) -> bool {
     let now = Instant::now();
     if now >= call.until {
         return false;
     }
-    // without news too: what the owner refused may be over without any report of it
+    // Retry even without a change, because nothing announces the end of some refusals.
     drop(tokio::time::timeout_at((now + AGAIN).min(call.until), news).await);
     Instant::now() < call.until
 }

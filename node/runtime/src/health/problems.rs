@@ -310,13 +310,13 @@ fn of_node(node: &NodeStatus, status: &ClusterStatus, problems: &mut Problems) {
     }
 }
 
-/// Voters that run and have all of a shard.
+/// The number of running voters with a complete replica.
 fn sound(shard: &ShardStatus) -> usize {
     let voting = shard
         .replicas
         .iter()
         .filter(|replica| shard.voters.contains(&replica.node));
-    // without an owner, all hear of none
+    // Without an owner, every replica reports that it is behind.
     voting
         .filter(|replica| {
             replica.role != "closed"

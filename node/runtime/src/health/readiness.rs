@@ -154,7 +154,7 @@ fn predecessors(cluster: &ClusterState, me: NodeId) -> impl Iterator<Item = Node
         .map(|old| old.id)
 }
 
-/// Whether the replicas that vote here have what the owners on other nodes have.
+/// Whether this node's voting replicas have caught up with their owners.
 fn caught_up(api: &ApiContext) -> Result<(), String> {
     let (me, heard) = (api.membership.me, api.topology.heard());
     if api

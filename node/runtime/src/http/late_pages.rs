@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use tower::ServiceExt;
 
-/// Until the pages are there, `/health` answers that the process lives, and all others that the node is starting.
+/// Until the pages are set, `/health` succeeds and every other path reports that the node is starting.
 #[derive(Clone, Default)]
 pub struct LatePages {
     pages: Arc<OnceLock<Router>>,
@@ -17,7 +17,7 @@ pub struct LatePages {
 }
 
 impl LatePages {
-    /// What the port serves from the beginning.
+    /// The routes to serve as soon as the port opens.
     pub fn routes(&self) -> Router {
         let late = self.clone();
         Router::new().fallback(move |request: Request| late.clone().answer(request))
@@ -28,9 +28,8 @@ impl LatePages {
         self.waits.store(waits, Ordering::Relaxed);
     }
 
-    /// The pages, once they can be made.
     pub fn set(&self, pages: Router) {
-        // set once, at the end of the start
+        // This is called only once, at the end of startup.
         let _ = self.pages.set(pages);
     }
 

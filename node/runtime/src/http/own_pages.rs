@@ -18,10 +18,10 @@ const REFUSED: &str = "this request came from another site's page, or from an ad
                        recognise: set listen.console_url to the console's exact URL, including its scheme and port, or \
                        open the console at localhost or at one of this server's IP addresses";
 
-/// Answers 403 to what pages of other sites send.
+/// Refuses cross-site requests with 403.
 #[derive(Clone, Debug)]
 pub struct OwnPages {
-    /// The hosts under which this server is reached, beside loopback and its bare address.
+    /// This server's host names, in addition to loopback and IP addresses.
     names: Arc<[String]>,
     /// The origin of the console's configured URL. A proxy in front of it may send any `Host`.
     console: Option<Arc<str>>,
@@ -59,7 +59,8 @@ impl OwnPages {
             return false;
         }
         let Some(origin) = headers.get(header::ORIGIN) else {
-            // no page sent it; or one of ours, which the browser has just vouched for, under a name that must be ours too
+            // The request is not from a browser, or the browser reports it as our own. In that case, the host name must be ours
+            // too.
             return site.is_none() || host.is_some_and(|host| self.is_own(host));
         };
         let origin = origin.to_str().unwrap_or_default();
@@ -69,7 +70,7 @@ impl OwnPages {
         let from = origin
             .strip_prefix("http://")
             .or_else(|| origin.strip_prefix("https://"));
-        // the same host and port, and a name of this server: another site may have its name point here (DNS rebinding)
+        // The origin must match the host, and the host must be one of our names, to prevent DNS rebinding.
         match (from, host) {
             (Some(from), Some(host)) => from.eq_ignore_ascii_case(host) && self.is_own(host),
             _ => false,
@@ -122,7 +123,7 @@ where
 
     fn call(&mut self, request: Request<B>) -> Self::Future {
         let headers = request.headers();
-        // HTTP/2 has the host in the address
+        // HTTP/2 carries the host in the URI.
         let named = headers.get(header::HOST).and_then(|v| v.to_str().ok());
         let host = request.uri().authority().map(Authority::as_str).or(named);
         if self.pages.admits(request.method(), headers, host) {

@@ -35,7 +35,7 @@ pub trait Env: Send + Sync {
     fn write(&self, file: PeersFile) -> BoxFuture<'_, io::Result<()>>;
     /// Where Raft's frames to each node go.
     fn addresses(&self) -> BTreeMap<NodeId, String>;
-    /// Changes that for a node.
+    /// Sets or removes a node's address.
     fn set_address(&self, node: NodeId, address: Option<String>);
     /// Lets frames pass to and from this process of a node, and no other.
     fn admit(&self, node: NodeId, start: u64, address: String);
@@ -43,15 +43,15 @@ pub trait Env: Send + Sync {
     fn required_level(&self) -> u32;
 }
 
-/// What the catalog says of the cluster.
+/// The cluster's membership, according to the catalog.
 pub trait Roster: Send + Sync {
-    /// The peer address of each node; none of one that was removed.
+    /// Each node's peer address, or `None` if it was removed.
     fn nodes(&self) -> BTreeMap<NodeId, Option<String>>;
     /// Whether nothing was ever published.
     fn is_unused(&self) -> bool;
 }
 
-/// Notes this start in the folder, and makes the transport, which speaks with no process yet.
+/// Records this start in the data folder, and creates a transport that has admitted no peers yet.
 ///
 /// # Errors
 /// The folder was refused before, or cannot be written; certificates cannot be used.
@@ -65,7 +65,7 @@ pub fn open(
     if !file.refusal.is_empty() {
         return Err(NodeError::of_refusal(file.refusal, NodeError::Refused));
     }
-    // tells real processes apart; worlds number theirs
+    // Real processes get random IDs. Simulations number theirs.
     #[allow(clippy::disallowed_methods)]
     let start = rand::random::<u64>().max(1);
     let admission = Arc::new(Admission::of(start));

@@ -10,31 +10,31 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::Code;
 
-/// How long a node listens before it begins a cluster. One that has lost a member calls its address four times a second, and
-/// gives a connection a second.
+/// How long a node listens before it creates a cluster. An existing cluster calls a missing member four times a second, with a
+/// one-second connection timeout.
 const LISTEN_FOR: Duration = Duration::from_millis(1_500);
 
 /// A process without a cluster.
 pub struct Founder {
-    /// By which it knows itself among the addresses.
+    /// Lets the process recognise itself among the seed addresses.
     id: u64,
     beginning: AtomicBool,
     /// When a cluster last looked for a member here, and the peer address of the caller if it gave one.
     called: Mutex<(Option<Instant>, Option<String>)>,
-    /// When it has listened for long enough.
+    /// The end of the listening period.
     listened: Instant,
 }
 
 /// The reason why a cluster cannot be created.
 pub enum Obstacle {
-    /// There is one.
+    /// A cluster already exists.
     Cluster(String),
-    /// There may be one.
+    /// A cluster may already exist.
     Unknown(String),
 }
 
 impl Founder {
-    /// It listens from now on.
+    /// Starts the listening period.
     pub fn new(id: u64) -> Founder {
         Founder {
             id,
@@ -49,7 +49,7 @@ impl Founder {
         self.called.lock().0 = Some(Instant::now());
     }
 
-    /// Of two nodes that are asked at once, each says that it begins before it asks the other: at most one does.
+    /// Each node declares its intent before it asks the others, so at most one of two concurrent attempts creates a cluster.
     ///
     /// # Errors
     /// There is a cluster, or may be one.

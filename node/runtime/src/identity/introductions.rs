@@ -19,7 +19,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
-/// A start on a data folder.
+/// One run of a node on its data folder.
 pub struct Process {
     /// The id of its cluster.
     pub cluster: String,
@@ -48,7 +48,7 @@ pub struct Introductions {
     pub(super) file: Mutex<PeersFile>,
     writing: tokio::sync::Mutex<()>,
     pub(super) seen: Mutex<PeerFindings>,
-    /// There is something new to look for.
+    /// Wakes the search when there is a new node or address to try.
     pub(super) news: Notify,
     refusal: watch::Sender<Option<String>>,
 }
@@ -56,14 +56,14 @@ pub struct Introductions {
 /// What this process has learnt since its start.
 #[derive(Default)]
 pub(super) struct PeerFindings {
-    /// Where nodes were met.
+    /// The addresses at which this process has met each node.
     pub met: BTreeMap<NodeId, String>,
-    /// Where others met them.
+    /// The addresses that peers have reported for each node.
     pub hints: BTreeMap<NodeId, String>,
     /// Nodes that have stopped answering since.
     pub lost: BTreeSet<NodeId>,
     pub removed: BTreeSet<NodeId>,
-    /// A node of another cluster that looks for one of its own here, and when it last did.
+    /// A node of another cluster that expects one of its members at this address, and when it last called.
     pub claimed: Option<(Introduction, Instant)>,
     /// Addresses of `cluster.join` at which another cluster answers, with its id.
     pub foreign: BTreeMap<String, String>,
@@ -103,7 +103,7 @@ impl Introductions {
         })
     }
 
-    /// Waits until this process is known to be one that must not run.
+    /// Waits until this process is refused, for example as a stale copy.
     pub async fn refused(&self) -> NodeError {
         let mut refusal = self.refusal.subscribe();
         let why = refusal.wait_for(Option::is_some).await;
@@ -111,14 +111,15 @@ impl Introductions {
         NodeError::of_refusal(why, NodeError::Refused)
     }
 
-    /// Notes where the catalog has a node. Where it was met counts more: the catalog cannot change while no majority finds together.
+    /// Records a node's address from the catalog. An address at which it was met takes precedence, because the catalog cannot
+    /// be updated until a majority has reconnected.
     pub fn listed_at(&self, node: NodeId, address: String) {
         let seen = self.seen.lock();
         let address = seen.met.get(&node).cloned().unwrap_or(address);
         self.env.set_address(node, Some(address));
     }
 
-    /// A node does not answer: it is looked for.
+    /// Marks a node as unreachable, so that the search looks for it.
     pub fn lost(&self, node: NodeId) {
         if self.seen.lock().lost.insert(node) {
             self.news.notify_one();
@@ -130,7 +131,7 @@ impl Introductions {
         start_of(&self.file.lock().known, node).is_some()
     }
 
-    /// What this process says of itself.
+    /// This process's introduction.
     pub(super) fn own(&self) -> Introduction {
         let file = self.file.lock();
         Introduction {
@@ -144,7 +145,7 @@ impl Introductions {
         }
     }
 
-    /// Judges a process of this cluster, and what it knows of this one. Answers why it must not run, if only this side can know.
+    /// Checks a process of this cluster, and its record of this one. Returns why it must stop, if only this side can tell.
     pub(super) async fn meet(&self, other: &Introduction) -> Option<String> {
         let start = other.starts.last()?;
         if start.id == self.start {
@@ -181,7 +182,8 @@ impl Introductions {
         let is_sound =
             twin.is_none() && seen.is_none_or(|seen| peers_file::continues(&other.starts, seen));
         match self.objection_of(other, &own) {
-            // copies that met one another first know other starts of the living nodes: those have run for longer, and stay
+            // Copies that meet each other first disagree with the live nodes about their starts. The live nodes have run for
+            // longer, so they win.
             Some(why) if is_sound || is_elder => self.refuse(why, false).await,
             None if is_sound => self.admit(other, start).await,
             _ => tracing::warn!(
@@ -193,7 +195,7 @@ impl Introductions {
         twin
     }
 
-    /// What another process has against this one.
+    /// Why another process would refuse this one.
     fn objection_of(&self, other: &Introduction, own: &Introduction) -> Option<String> {
         if !other.refusal.is_empty() {
             return Some(other.refusal.clone());
@@ -221,7 +223,7 @@ impl Introductions {
         let _writing = self.writing.lock().await;
         let mut file = self.file.lock().clone();
         let before = start_of(&file.known, other.node).cloned();
-        // another process may have been admitted while this one was judged
+        // Another process may have been admitted during the check.
         let is_overtaken = before
             .as_ref()
             .is_some_and(|seen| !peers_file::continues(&other.starts, seen));
@@ -233,7 +235,7 @@ impl Introductions {
             node: other.node,
             start: Some(start.clone()),
         });
-        // beats go to disk with the next one of this node
+        // A peer's beat count is saved with this node's next beat.
         if before.is_none_or(|before| before.id != start.id) {
             self.write(file.clone()).await;
         }
@@ -249,7 +251,8 @@ impl Introductions {
         self.env.admit(other.node, start.id, start.peer.clone());
     }
 
-    /// Ends this process. Its start does not count: tried often enough, a copy would otherwise push out those that give it away.
+    /// Stops this process and discards its start. Otherwise, restarting a copy often enough would evict the starts that expose
+    /// it.
     pub(super) async fn refuse(&self, why: String, forever: bool) {
         let _writing = self.writing.lock().await;
         if self.refusal.borrow().is_some() {
@@ -265,7 +268,7 @@ impl Introductions {
         self.refusal.send_replace(Some(why));
     }
 
-    /// Counts on, so that a copy that was taken from this process while it ran is distinguished from the original too.
+    /// Increments the beat count, so that even a copy taken while this process ran can be told from the original.
     pub(super) async fn beat(&self) {
         let _writing = self.writing.lock().await;
         let mut file = self.file.lock().clone();
@@ -282,7 +285,7 @@ impl Introductions {
         }
     }
 
-    /// Says whether it is on disk. A disk that fails is the log's to report: it stops the node.
+    /// Returns whether the write succeeded. The log is responsible for reporting disk failures and stopping the node.
     async fn write(&self, file: PeersFile) -> bool {
         let written = self.env.write(file).await;
         if let Err(error) = &written {
@@ -292,7 +295,6 @@ impl Introductions {
     }
 }
 
-/// The service.
 #[derive(Clone)]
 pub struct IdentityService(pub Arc<Introductions>);
 
@@ -304,7 +306,7 @@ impl IdentityService {
         let (this, other) = (self.0.clone(), request.into_inner());
         let mut refusal = None;
         if other.cluster == this.cluster {
-            // the caller may go; a write of the file must not be left behind half-way
+            // Spawned so that a disconnecting caller cannot interrupt the file write.
             refusal = tokio::spawn(async move { this.meet(&other).await })
                 .await
                 .ok()

@@ -26,7 +26,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 use tonic::{Code, Request, Response, Status};
 
-/// The pause between two rounds of tries to join.
+/// The pause between rounds of attempts.
 const PAUSE: Duration = Duration::from_millis(250);
 /// How long a node tries to join while none of the addresses answers at all.
 const JOIN_WITHIN: Duration = Duration::from_secs(60);
@@ -42,7 +42,7 @@ struct Newcomer {
     inits: mpsc::Sender<(v1::InitRequest, InitAnswer)>,
 }
 
-/// Makes the folder that of a node; with an answer, when it has joined.
+/// Assigns the folder to a node. Also returns the join response if it joined an existing cluster.
 ///
 /// # Errors
 /// Nothing says what the folder is for; it would begin a second cluster; no node lets it join; it cannot be written.
@@ -71,7 +71,7 @@ pub(crate) async fn settle(
         return Ok((new.begin(None, 1, NEWEST_LEVEL)?, None));
     }
     let (inits, mut asked) = mpsc::channel(1);
-    // tells real processes apart; worlds number theirs
+    // Real processes get random IDs. Simulations number theirs.
     #[allow(clippy::disallowed_methods)]
     let id = rand::random();
     let this = Newcomer {
@@ -94,7 +94,7 @@ pub(crate) async fn settle(
                         "the data directory {dir} is new, and --bootstrap would create a second cluster: {why}"
                     )));
                 }
-                // the first node is often started alone; what answers later is found by the search
+                // The first node often starts alone. The search detects any cluster that responds later.
                 Err(Obstacle::Unknown(why)) => {
                     tracing::warn!(why, "creating a cluster anyway, because of --bootstrap");
                     return Ok((new.begin(None, 1, NEWEST_LEVEL)?, None));
@@ -178,7 +178,7 @@ pub(crate) async fn settle(
     }
 }
 
-/// The same socket once more: the node serves it after this module.
+/// Duplicates the socket, so that the node can keep serving it afterwards.
 fn share(listener: &TcpListener) -> Result<TcpListener, NodeError> {
     let shared = listener.as_fd().try_clone_to_owned();
     shared
@@ -191,7 +191,7 @@ fn waits() -> http::Response<axum::body::Body> {
 }
 
 impl Newcomer {
-    /// Serves both ports until the answer is dropped.
+    /// Serves both ports until the returned value is dropped.
     fn serve(
         &self,
         config: &Config,
@@ -200,7 +200,7 @@ impl Newcomer {
     ) -> Result<impl Sized + use<>, NodeError> {
         let founder = self.founder.clone();
         let others = move |request: axum::extract::Request| {
-            // nodes of every version ask their members so
+            // Nodes of every version poll their members with this RPC.
             if request.uri().path() == "/sojourn.cluster.v1.Nodes/Status" {
                 founder.called_as_member();
             }
@@ -233,7 +233,7 @@ impl Newcomer {
         request: Request<v1::InitRequest>,
     ) -> Result<Response<v1::InitResponse>, Status> {
         let (answer, answered) = oneshot::channel();
-        // what is not taken is dropped, and so answered below
+        // A failed send drops the reply channel, which is handled below.
         drop(self.inits.send((request.into_inner(), answer)).await);
         let settled = |_| {
             with_reason(

@@ -8,10 +8,10 @@ use sojourn_proto::cluster::{PeersFile, Start};
 use std::path::Path;
 
 const NAME: &str = "peers";
-/// Starts that are remembered.
+/// The number of starts to remember.
 const STARTS: usize = 32;
 
-/// Reads it. Folders of earlier versions have none; nodes that knew this one refuse a folder that has lost it.
+/// Reads the file, which older versions did not write. If it has been lost, nodes that knew this one refuse it.
 pub fn read(dir: &Path) -> PeersFile {
     let Ok(text) = std::fs::read(dir.join(NAME)) else {
         return PeersFile::default();
@@ -37,7 +37,6 @@ pub fn write(dir: &Path, file: &PeersFile) -> std::io::Result<()> {
     write_durably(dir, NAME, &text)
 }
 
-/// Adds a start.
 pub fn add_start(starts: &mut Vec<Start>, id: u64, peer: String) {
     let number = starts.last().map_or(1, |last| last.number + 1);
     starts.drain(..starts.len().saturating_sub(STARTS - 1));
@@ -49,9 +48,9 @@ pub fn add_start(starts: &mut Vec<Start>, id: u64, peer: String) {
     });
 }
 
-/// Whether a folder with these starts has all that it had when it was `seen`.
+/// Whether a folder with these starts still has everything that it had at `seen`.
 pub fn continues(starts: &[Start], seen: &Start) -> bool {
-    // messages of a running process may overtake one another
+    // A running process's messages may arrive out of order.
     if starts.last().is_some_and(|running| running.id == seen.id) {
         return true;
     }

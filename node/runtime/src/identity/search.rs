@@ -13,18 +13,18 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How often an address is asked while a node is missing. Well below the time for which a new node listens before it begins a cluster.
+/// The polling interval while a node is missing. It must be well below the time that a new node listens before creating a
+/// cluster.
 const MISSING_EVERY: Duration = Duration::from_millis(250);
-/// How often otherwise, and how often this node counts a beat.
+/// The normal polling interval, which is also the interval between beats.
 const EVERY: Duration = Duration::from_secs(5);
 
-/// The search of one node.
 pub struct Search {
-    /// Who judges those that are found.
+    /// Checks the processes that are found.
     pub introductions: Arc<Introductions>,
     /// `cluster.join`.
     pub seeds: Vec<String>,
-    /// Its start line begins a cluster on an empty folder, at an address that it may have had before.
+    /// Whether this node is configured to bootstrap on an empty folder, at an address that it may have used before.
     pub bootstraps: bool,
     /// The catalog, once it is open.
     pub catalog: OnceLock<Arc<dyn Roster>>,
@@ -38,7 +38,7 @@ struct Candidate {
 }
 
 impl Search {
-    /// Asks every address once, before any replica is opened: most copies end here.
+    /// Tries every address once before any replica opens, which catches most stale copies.
     pub async fn first(&self) {
         let this = &self.introductions;
         let starts = this.file.lock().starts.clone();
@@ -58,7 +58,7 @@ impl Search {
         futures::future::join_all(asks).await;
     }
 
-    /// The catalog is open: from now on it is known who belongs to the cluster.
+    /// Supplies the cluster's membership, once the catalog is open.
     ///
     /// # Errors
     /// This node should not be a cluster by itself.
@@ -72,7 +72,7 @@ impl Search {
         Err(self.introductions.refused().await)
     }
 
-    /// Goes on asking; never ends.
+    /// Keeps polling. Never returns.
     pub async fn run(self: Arc<Self>) {
         let beats = async {
             loop {
@@ -85,12 +85,12 @@ impl Search {
 
     async fn keep_asking(&self) {
         let this = &self.introductions;
-        // with the time of the last answer; none while one is awaited
+        // Each connection has the time of its last response, or `None` while a request is in flight.
         let mut asked: BTreeMap<String, (Arc<dyn Connection>, Option<Instant>)> = BTreeMap::new();
         let mut asking = FuturesUnordered::new();
         loop {
             if let Some((why, forever)) = self.mistake() {
-                // those under way may hold the file
+                // Keep polling the requests in flight, since they may hold the file's lock.
                 tokio::join!(this.refuse(why, forever), asking.count());
                 return;
             }
@@ -164,14 +164,14 @@ impl Search {
         candidates
     }
 
-    /// Introduces this process at an address, which it gives back.
+    /// Introduces this process at an address, and returns that address.
     async fn ask(&self, address: String, channel: Arc<dyn Connection>, expected: NodeId) -> String {
         let this = &self.introductions;
         let own = Introduction {
             expected,
             ..this.own()
         };
-        // the other side may have to ask a third one first
+        // The peer may have to ask a third node first.
         match introduce(&*channel, own, ANSWER_WITHIN * 2).await {
             Ok(other) if other.cluster == this.cluster => drop(this.meet(&other).await),
             Ok(other) if !other.cluster.is_empty() && self.seeds.contains(&address) => {
@@ -191,8 +191,8 @@ impl Search {
         address
     }
 
-    /// Why a node that is a cluster by itself should not be one, and whether that is so forever. A node with peers goes on: the
-    /// mistake is more likely the other side's.
+    /// Why this single-node cluster should not exist, and whether that is permanent. A node with peers keeps running, because
+    /// the other side is more likely to be wrong.
     fn mistake(&self) -> Option<(String, bool)> {
         let catalog = self.catalog.get()?;
         if catalog.nodes().values().flatten().count() > 1 {
@@ -207,7 +207,7 @@ impl Search {
             );
             return Some((why, false));
         }
-        // nothing is lost with a cluster in which nothing was ever published
+        // Abandoning a cluster loses nothing if nothing was ever published in it.
         let (other, _) = seen.claimed.as_ref()?;
         (self.bootstraps && catalog.is_unused()).then(|| {
             let why = format!(
@@ -219,7 +219,7 @@ impl Search {
         })
     }
 
-    /// What operators should know of other clusters nearby.
+    /// Warnings about other clusters that this node has encountered.
     pub fn warnings(&self) -> Vec<String> {
         let seen = self.introductions.seen.lock();
         let foreign = seen.foreign.iter().map(|(address, cluster)| {

@@ -18,31 +18,31 @@ use std::time::Duration;
 use stored::catalog_change::Change;
 use tokio::time::Instant;
 
-/// A node that has joined is waited for this long: others may come with it.
+/// How long to wait after a node joins, in case more are joining.
 const SETTLE: Duration = Duration::from_secs(2);
-/// Shards that lack members are left alone for this long: an operator who has cancelled a change may have another in mind.
+/// The delay before repairing under-replicated shards. An operator who has cancelled a change may be about to start another.
 const HEAL_AFTER: Duration = Duration::from_secs(10);
-/// How often it is looked.
+/// The polling interval.
 const LOOK: Duration = Duration::from_millis(500);
-/// How long beginning a change may take.
+/// The timeout for starting a change.
 const WITHIN: Duration = Duration::from_secs(5);
-/// What failed is tried again after this long, even if nothing has changed that is known here.
+/// The retry delay for a failed change when nothing else has changed.
 const ANYWAY: Duration = Duration::from_secs(30);
-/// Who asked for such a change.
+/// The actor of automatic changes.
 const ACTOR: &str = "sojourn";
 
-/// What is wanted without a request.
+/// An automatic change.
 #[derive(Clone, Debug, PartialEq)]
 enum Wanted {
     /// These nodes are removed, each for its reason.
     Remove(Vec<(NodeId, String)>),
-    /// Shards are spread again.
+    /// Rebalance the shards.
     Spread,
     /// Shards get the members that they lack.
     Heal,
 }
 
-/// What was tried last, and what was known then: the same is not tried again before something has changed.
+/// The last attempt and the state that it saw, so that it is not repeated until something changes.
 #[derive(PartialEq)]
 struct Tried {
     wanted: Wanted,
@@ -50,17 +50,16 @@ struct Tried {
     away: BTreeSet<NodeId>,
 }
 
-/// Nodes of which the replacement was cancelled: they are left alone until they are reached again.
+/// Nodes whose replacement was cancelled. They are exempt until they have been reachable again.
 #[derive(Default)]
 pub struct Spared {
-    /// Which.
     pub nodes: BTreeSet<NodeId>,
-    /// The cancelled change that was looked at last.
+    /// The last cancelled change that was processed.
     change: String,
 }
 
 impl Spared {
-    /// Looks at the last change, and at who is away.
+    /// Updates the set from the latest change and the unreachable nodes.
     pub fn look(&mut self, cluster: &ClusterState, away: &BTreeSet<NodeId>) {
         self.nodes.retain(|node| away.contains(node));
         let last = cluster.change.as_ref();
@@ -152,7 +151,7 @@ pub async fn run(membership: Arc<ClusterContext>, config: config::Cluster) {
     }
 }
 
-/// Since when this node has owned the catalog: what it has heard before may be old.
+/// When this node became the catalog's owner. Peer status from before then may be stale.
 #[derive(Default)]
 struct OwnerSince(parking_lot::Mutex<Option<Instant>>);
 
@@ -168,7 +167,7 @@ impl OwnerSince {
     }
 }
 
-/// Whether a shard has other members than the layout says, or fewer than there is room for.
+/// Whether a shard's members differ from the layout, or it is under-replicated.
 fn lacks_members(membership: &ClusterContext) -> bool {
     let status = super::status::of(membership);
     let wanted = super::status::wanted_replicas(&status);
@@ -178,7 +177,7 @@ fn lacks_members(membership: &ClusterContext) -> bool {
         .any(|shard| super::status::differs(shard) || shard.layout.len() < wanted)
 }
 
-/// Whether an active node holds nothing, and giving it something was not cancelled.
+/// Whether an active node has no replicas, other than because its rebalance was cancelled.
 fn has_joined(cluster: &ClusterState) -> bool {
     let Ok(layout) = cluster.layout() else {
         return false;
@@ -214,7 +213,7 @@ fn to_remove(
     replacement::to_remove(cluster, &reachable, &away)
 }
 
-/// Nodes that cannot be reached now, with why.
+/// The unreachable nodes, with the reasons.
 pub fn away(membership: &ClusterContext) -> BTreeMap<NodeId, String> {
     let heard = membership.topology.heard();
     heard
@@ -223,7 +222,7 @@ pub fn away(membership: &ClusterContext) -> BTreeMap<NodeId, String> {
         .collect()
 }
 
-/// Begins a change; nothing, if it would change nothing.
+/// Starts a change, unless it would have no effect.
 async fn begin(
     membership: &ClusterContext,
     cluster: Arc<ClusterState>,
@@ -246,7 +245,7 @@ async fn begin(
     );
     let position = cluster.position;
     let (id, asked) = (change_id(), wishes.clone());
-    // for many shards this takes long: beside, on what was known then
+    // Planning is slow with many shards, so it runs on another thread, on a snapshot.
     let planned =
         tokio::task::spawn_blocking(move || changes::plan(&cluster, &asked, &away, &voters)).await;
     let planned = planned
@@ -269,7 +268,7 @@ async fn begin(
 
 /// A new change's id.
 pub fn change_id() -> String {
-    // given once; it is stored with the change
+    // The ID is generated once and stored with the change.
     #[allow(clippy::disallowed_methods)]
     let id = rand::random::<u32>();
     format!("{id:08x}")

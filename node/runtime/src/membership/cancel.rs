@@ -15,25 +15,25 @@ use std::sync::Arc;
 use tokio::time::Instant;
 use wire::step_request::Step;
 
-// A step that was sent just before the cancel is refused by an owner that knows of the cancel. One that does not yet may still take
-// it: the voters then differ from the layout until the next change (`cluster status` shows it). Their replica stays, for a node lets
-// go of one only when its group does not count it.
+// An owner that knows of the cancellation refuses late steps. One that does not may still run a step, and the voters then
+// differ from the layout until the next change, as `cluster status` shows. No replica is lost, because a node removes one only
+// after leaving its group.
 
 /// Shards that are asked at the same time.
 const AT_ONCE: usize = 8;
 
-/// What stays when a change is cancelled.
+/// The state that a cancelled change leaves.
 pub struct AsItIs {
     /// The layout that the groups really have.
     pub layout: stored::Layout,
     /// The cluster position that it was made from.
     pub from: u64,
-    /// Shards that could not be asked: the layout names everybody who may vote for them.
+    /// Shards that did not respond. The layout lists all of their possible voters.
     pub unasked: Vec<u16>,
 }
 
-/// Settles the groups of a change that is paused, and answers what they are then. A shard that nobody answers for until
-/// the deadline is left as it is.
+/// Settles the groups of a paused change, and returns their membership. Shards that do not respond by the deadline are left
+/// alone.
 ///
 /// # Errors
 /// There is no layout, or what was found cannot be one.
@@ -108,7 +108,7 @@ pub async fn as_it_is(
     })
 }
 
-/// Ends a change of voters that has begun, and takes out who only listens; answers who votes then.
+/// Completes any change of voters in progress, removes the learners and returns the voters.
 async fn settle(
     membership: &ClusterContext,
     change: &str,
@@ -125,7 +125,7 @@ async fn settle(
     loop {
         let tried = match truth(membership, shard).await {
             Err(why) => Err(why),
-            // between two sets both majorities are needed: forward is the only way out
+            // Joint consensus needs both majorities, so the change can only be completed.
             Ok(truth) if !truth.target.is_empty() => {
                 let voters = truth.target.into_iter().collect();
                 let step = step(truth.owner, Step::ChangeVoters(wire::StepVoters { voters }));

@@ -15,10 +15,10 @@ use tokio::time::Instant;
 const STEP_WITHIN: Duration = Duration::from_secs(20);
 /// The pause before the next step.
 const AGAIN: Duration = Duration::from_millis(100);
-/// The same, while the reason stays the same.
+/// The longer pause when the same obstacle persists.
 const AGAIN_SAME: Duration = Duration::from_secs(1);
 
-/// Keeps the catalog's own members right while this node owns it: every node is one, and up to five vote.
+/// Maintains the catalog's membership while this node owns it.
 pub async fn keep_catalog(membership: Arc<ClusterContext>) {
     let mut version = membership.topology.version();
     let mut reported = String::new();
@@ -43,7 +43,7 @@ pub async fn keep_catalog(membership: Arc<ClusterContext>) {
     }
 }
 
-/// Whether a node could own the catalog now, as far as is known of it.
+/// Whether a node's last status shows that it could own the catalog.
 fn takes_over(heard: Option<&PeerStatus>) -> bool {
     let status = heard.filter(|h| h.why.is_none());
     let status = status.and_then(|h| h.status.as_ref());
@@ -55,7 +55,7 @@ fn takes_over(heard: Option<&PeerStatus>) -> bool {
 
 async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> {
     let group = membership.catalog.group();
-    // members first: who becomes one is known to the catalog before
+    // Read the members first: a node is always in the catalog before it becomes a member.
     let members = group.members();
     let cluster = membership.topology.cluster();
     let until = Instant::now() + STEP_WITHIN;
@@ -88,7 +88,7 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
         .map(|n| n.id)
         .collect();
     let count = changes::catalog_voters(active.len()).max(1);
-    // those that vote already stay, if they may; then those that can be reached
+    // Prefer the current voters, and then reachable nodes.
     let mut ranked: Vec<NodeId> = active.clone();
     ranked.sort_by_key(|id| (!members.voters.contains(id), !reached(id), *id));
     let wanted: BTreeSet<NodeId> = ranked.into_iter().take(count).collect();
@@ -127,6 +127,6 @@ async fn adjust_catalog(membership: &Arc<ClusterContext>) -> Result<(), String> 
     }
     tracing::info!(voters = ?wanted, "changing the catalog's voters");
     group.change_voters(wanted, until).await.map_err(text)?;
-    // a node that does not vote any more listens on
+    // A former voter stays as a learner.
     Err("its voters have changed".into())
 }

@@ -12,14 +12,13 @@ use sojourn_proto::{stored, v1};
 use std::collections::{BTreeMap, BTreeSet};
 use v1::wish::Wish as Kind;
 
-/// With fewer replicas than this, a node cannot be away without its shards stopping.
+/// With fewer replicas than this, losing one node makes its shards unavailable.
 const FEW: usize = 3;
 
-/// A change that makes sense.
+/// A validated change.
 pub struct Planned {
     /// The layout now.
     pub before: Layout,
-    /// What is to be done.
     pub plan: Plan,
     /// Nodes whose state changes with it.
     pub nodes: Vec<stored::NodeStateChange>,
@@ -70,7 +69,7 @@ impl Planned {
         self
     }
 
-    /// As the catalog is asked for it.
+    /// Builds the catalog request that starts the change.
     pub fn begin(
         self,
         id: String,
@@ -79,7 +78,7 @@ impl Planned {
         reason: String,
     ) -> stored::BeginChange {
         let shards = self.plan.moves.iter().map(|m| m.shard.0.into()).collect();
-        // it was unused: what is recorded is what is done
+        // The node was unused, so record a plain removal.
         let wishes = wishes.into_iter().map(|wish| match wish.wish {
             Some(Kind::RemoveUnused(node)) => v1::Wish {
                 wish: Some(Kind::Remove(node)),
@@ -103,7 +102,7 @@ impl Planned {
     }
 }
 
-/// What is wished of each node that is named.
+/// The requested state of each named node.
 fn wished(
     cluster: &ClusterState,
     wishes: &[v1::Wish],
@@ -156,7 +155,7 @@ fn wished(
     Ok(wished)
 }
 
-/// Plans what is wished. `away`: nodes that cannot be reached now, with why. `catalog`: the voters of the catalog.
+/// Plans the requested change. `away` has the unreachable nodes with the reasons, and `catalog` has the catalog's voters.
 ///
 /// # Errors
 /// A text: what is wrong with the wish and what to do instead.
@@ -184,7 +183,7 @@ pub fn plan(
                 v1::NodeState::Active => Standing::Active,
                 v1::NodeState::Joining => Standing::Joining,
                 v1::NodeState::Draining => Standing::Draining,
-                // one that lives may be removed too: then it is left before it is gone
+                // A live node can be removed too, but is drained first.
                 v1::NodeState::Removed if !votes.contains(&node.id) => return None,
                 v1::NodeState::Removed if away.contains_key(&node.id) => Standing::Dead,
                 v1::NodeState::Removed | v1::NodeState::Unspecified => Standing::Draining,
@@ -221,7 +220,7 @@ pub fn plan(
         .map(|(node, state)| {
             let votes = votes.contains(&node) || catalog.contains(&node);
             let state = match state {
-                // it is left first, by the catalog too, and is gone when the change has ended
+                // The node is drained first, including its catalog vote, and removed when the change ends.
                 v1::NodeState::Removed if votes => v1::NodeState::Draining,
                 state => state,
             };
@@ -238,7 +237,7 @@ pub fn plan(
     })
 }
 
-/// A node that is to be removed only if it is unused, and lives and holds replicas.
+/// Finds a node that may be removed only if unused, but is running and holds replicas.
 fn is_used(
     before: &Layout,
     wishes: &[v1::Wish],
@@ -259,8 +258,8 @@ fn is_used(
     })
 }
 
-/// A shard that would lose half of its voters or more at once, and be left with fewer by more than one: what is left
-/// has to represent all of them from one step to the next, unchecked in between.
+/// Finds a shard that would lose at least half of its voters at once and shrink by more than one. The remaining voters would
+/// take over in a single step, with no check in between.
 fn loses_too_much(before: &Layout, moves: &[Move]) -> Option<String> {
     moves.iter().find_map(|m| {
         let voters = before.voters(m.shard).len();
@@ -275,7 +274,7 @@ fn loses_too_much(before: &Layout, moves: &[Move]) -> Option<String> {
     })
 }
 
-/// What an operator should know of a plan before it is applied.
+/// Warnings to show before a plan is applied.
 pub fn notes(planned: &Planned) -> Vec<String> {
     let least = |layout: &Layout| {
         let shards = 0..layout.shards();
@@ -299,7 +298,7 @@ pub fn notes(planned: &Planned) -> Vec<String> {
     notes
 }
 
-/// A shard that would be changed and cannot agree on anything now.
+/// Finds a shard that the plan would change but that has no quorum.
 fn has_no_majority(
     before: &Layout,
     moves: &[Move],
@@ -370,7 +369,7 @@ pub fn loads(cluster: &ClusterState, layout: &Layout) -> Vec<v1::NodeLoad> {
     loads.into_values().collect()
 }
 
-/// How many nodes vote in the catalog: an odd number, up to five, but all of two.
+/// The number of catalog voters: an odd number up to five, except that both nodes of a pair vote.
 pub fn catalog_voters(nodes: usize) -> usize {
     match nodes {
         0..=2 => nodes,

@@ -27,7 +27,7 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// As it is now; it is short below `least` bytes.
+    /// Measures the disk, which counts as low on space below `least` bytes.
     pub fn of(dir: PathBuf, least: u64) -> Disk {
         let free = AtomicU64::new(free_bytes(&dir).unwrap_or(least));
         Disk {
@@ -44,7 +44,7 @@ impl Disk {
         self.history_bytes.load(Ordering::Relaxed)
     }
 
-    /// Free bytes, a second ago at most.
+    /// The free bytes, as measured within the last second.
     pub fn free(&self) -> u64 {
         self.free.load(Ordering::Relaxed)
     }
@@ -55,7 +55,7 @@ impl Disk {
     }
 }
 
-/// Looks once a second, and keeps `refusing`.
+/// Checks the disk every second and updates `refusing`.
 pub async fn watch(membership: Arc<ClusterContext>, refusing: Arc<AtomicBool>) {
     let disk = &membership.disk;
     let mut tick = tokio::time::interval(CHECK_EVERY);

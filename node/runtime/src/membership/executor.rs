@@ -24,15 +24,15 @@ use stored::change_progress::Progress;
 use tokio::time::Instant;
 use wire::step_request::Step;
 
-/// Shards that are moved at the same time: snapshots take the disk and the wire from those who work.
+/// The maximum number of concurrent shard moves, since snapshots compete with requests for disk and network.
 const AT_ONCE: usize = 4;
-/// How long one step may take before the shard is looked at again.
+/// The timeout of one step, after which the shard is checked again.
 const STEP_WITHIN: Duration = Duration::from_secs(20);
-/// How much longer the answer of another node may take.
+/// The extra time allowed for another node's response to arrive.
 const LATE: Duration = Duration::from_secs(1);
-/// A shard that could not be moved on is looked at again after this long.
+/// The retry delay for a blocked shard.
 pub(super) const AGAIN: Duration = Duration::from_millis(200);
-/// The same, while the reason stays the same.
+/// The longer pause when the same obstacle persists.
 const AGAIN_SAME: Duration = Duration::from_secs(1);
 /// A learner that catches up may keep its shard's turn for this long.
 const TURN_MAX: Duration = Duration::from_secs(120);
@@ -41,14 +41,14 @@ const AWAY_FOR: Duration = Duration::from_secs(5);
 /// How long recording a step may take.
 const RECORD_WITHIN: Duration = Duration::from_secs(10);
 
-/// For what a step is taken.
+/// The reason for a step.
 #[derive(Clone, Copy)]
 pub enum For<'a> {
-    /// It was asked for.
+    /// A manual request.
     Hand,
-    /// The change that runs.
+    /// The change in progress.
     Change(&'a str),
-    /// Clearing away what is left of a change that is paused.
+    /// Cleaning up a paused change in order to cancel it.
     Cancelling(&'a str),
 }
 
@@ -69,7 +69,7 @@ pub async fn run(membership: Arc<ClusterContext>) {
                 std::future::pending::<()>().await;
             }
         };
-        // every record of a step changes the catalog: the work does not begin again for that, but checks itself
+        // Recording a step changes the catalog too, so restart the work only if the change's ID or state differs.
         let id = now.change.as_ref().map(|c| (c.id.clone(), c.state));
         let mut others = membership.catalog.cluster();
         let other =
@@ -90,11 +90,11 @@ struct Moving {
     recorded: String,
     reported: String,
     caught_up: BTreeSet<NodeId>,
-    /// Not looked at again before.
+    /// The earliest time for the next attempt.
     after: Instant,
 }
 
-/// The change that is carried out.
+/// The change in progress.
 struct Carrying<'a> {
     membership: &'a Arc<ClusterContext>,
     id: &'a str,
@@ -102,8 +102,7 @@ struct Carrying<'a> {
     note: Mutex<String>,
 }
 
-/// Moves every shard of the change that has not moved yet, then ends the change. One that has to wait lets others go
-/// first.
+/// Moves the remaining shards, and then ends the change. A blocked shard does not hold up the others.
 async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
     let (Some(change), Ok(layout)) = (&cluster.change, cluster.layout()) else {
         return;
@@ -166,7 +165,7 @@ async fn carry_out(membership: &Arc<ClusterContext>, cluster: &ClusterState) {
     end(membership, &change.id).await;
 }
 
-/// A text on the nodes that a change waits for: those that have been away for some time.
+/// Describes the long-unreachable nodes that are blocking a change.
 fn waits_for(membership: &ClusterContext, waiting: &BTreeMap<u16, NodeId>) -> String {
     let heard = membership.topology.heard();
     let nodes: BTreeSet<NodeId> = waiting.values().copied().collect();
@@ -188,7 +187,7 @@ fn waits_for(membership: &ClusterContext, waiting: &BTreeMap<u16, NodeId>) -> St
 }
 
 impl Carrying<'_> {
-    /// Says in the change's note for whom it waits.
+    /// Records the blocking nodes in the change's note.
     async fn note(&self, waiting: &BTreeMap<u16, NodeId>) {
         let note = waits_for(self.membership, waiting);
         if *self.note.lock() == note {
@@ -196,7 +195,7 @@ impl Carrying<'_> {
         }
         let before = std::mem::replace(&mut *self.note.lock(), note);
         if self.record(None).await.is_err() {
-            // tried again at the next look
+            // Restore the old note, so that the next round retries.
             *self.note.lock() = before;
         }
     }
@@ -215,9 +214,9 @@ impl Carrying<'_> {
         recorded.await.map(drop).map_err(|e| e.to_string())
     }
 
-    /// Moves one shard on until it has moved or has to wait.
+    /// Advances a shard until it has moved or is blocked.
     async fn move_on(&self, mut moving: Moving) -> (Moving, Option<Waits>) {
-        // a learner that lives and is given a snapshot keeps its turn: more at once would only share the wire
+        // A live learner that is receiving a snapshot keeps its turn, since more transfers would only share the bandwidth.
         let turn = Instant::now() + TURN_MAX;
         loop {
             let awaited = match self.step(&mut moving).await {
@@ -241,13 +240,13 @@ impl Carrying<'_> {
         }
     }
 
-    /// Takes one step; answers whether the shard has moved. With an error, the node that was waited for.
+    /// Takes one step, and returns whether the move is complete. An error includes the node that was awaited.
     async fn step(&self, moving: &mut Moving) -> Result<bool, (Waits, Option<NodeId>)> {
         let (membership, shard) = (self.membership, moving.shard);
         let now = |why: String| (Waits::from(why), None);
         let truth = truth(membership, shard).await.map_err(now)?;
         let around = Around::of(membership, shard, &truth);
-        // a node that was away may lack something now
+        // An unreachable node may have fallen behind again.
         moving.caught_up.retain(|node| !around.away.contains(node));
         let step = match next_step(&truth, &moving.target, &moving.caught_up, &around) {
             Next::Wait(waits) => return Err((waits, None)),
@@ -290,7 +289,7 @@ impl Carrying<'_> {
     }
 }
 
-/// Who cannot be reached now.
+/// The unreachable nodes.
 fn away(membership: &ClusterContext) -> BTreeSet<NodeId> {
     super::auto_rebalance::away(membership)
         .into_keys()
@@ -305,7 +304,7 @@ async fn lost(membership: &ClusterContext, node: Option<NodeId>) -> Option<NodeI
     node
 }
 
-/// Whether a node has the history of its replica too, asked of itself.
+/// Asks a node whether its replica has the full history.
 async fn has_history(membership: &ClusterContext, node: NodeId, shard: u16) -> Result<(), String> {
     let groups = groups_of(membership, node).await?;
     let id = own_groups::group_of(shard).0;
@@ -316,7 +315,7 @@ async fn has_history(membership: &ClusterContext, node: NodeId, shard: u16) -> R
     }
 }
 
-/// How the groups of a node are, asked of itself.
+/// Asks a node for the status of its groups.
 pub async fn groups_of(
     membership: &ClusterContext,
     node: NodeId,
@@ -343,7 +342,7 @@ pub async fn groups_of(
     Ok(status.into_inner().groups)
 }
 
-/// How a group is, asked of its owner.
+/// Asks a shard's owner for the group's actual membership.
 ///
 /// # Errors
 /// No owner is known, or its owner does not answer.
@@ -416,7 +415,7 @@ pub async fn take(
     }
 }
 
-/// The nodes that are to be gone when a change has ended.
+/// The nodes to remove when a change ends.
 fn removed(change: &stored::ClusterChange) -> Vec<NodeId> {
     let wishes = change.wishes.iter();
     wishes
@@ -427,8 +426,8 @@ fn removed(change: &stored::ClusterChange) -> Vec<NodeId> {
         .collect()
 }
 
-/// Ends a change whose shards have all moved: nodes that were to be removed are gone now. Not before the catalog can do
-/// without them: no node has the address of one that was removed, and its vote may be needed to let go of it.
+/// Ends a change whose shards have all moved, and marks the departing nodes as removed. They must leave the catalog's group
+/// first: that may need their votes, and a removed node's address is forgotten.
 async fn end(membership: &ClusterContext, id: &str) {
     let members = membership.catalog.group().members();
     let leaving = membership

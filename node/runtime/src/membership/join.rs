@@ -15,9 +15,9 @@ use std::time::Duration;
 
 use tonic::transport::Channel;
 
-/// How long one try may take: adding a node is agreed on by the catalog.
+/// The timeout of one attempt, which includes a catalog commit.
 const TRY_WITHIN: Duration = Duration::from_secs(10);
-/// The pause between two rounds of tries.
+/// The pause between rounds of attempts.
 const PAUSE: Duration = Duration::from_millis(500);
 
 /// Why no node has accepted this one yet.
@@ -28,7 +28,7 @@ pub struct NotJoined {
     pub awaits_cluster: bool,
 }
 
-/// Asks the nodes at `seeds` for an id, one after the other, until one gives it; otherwise what each has answered.
+/// Asks each seed in turn for a node ID. If none assigns one, returns their responses.
 ///
 /// # Errors
 /// One says why it never will.
@@ -68,7 +68,7 @@ pub async fn join(
     }))
 }
 
-/// Announces where this node is, to all nodes that can be asked, until one has taken note.
+/// Announces this node's addresses to the reachable nodes, until one accepts them.
 pub async fn announce(
     transport: &PeerTransport,
     seeds: &[(String, Channel)],
@@ -115,7 +115,7 @@ pub(crate) fn removed(node: NodeId) -> String {
     )
 }
 
-/// What becomes of a node that says where it is; `None` when that is known.
+/// The update that a node's announcement requires; `None` if its record is current.
 pub fn announced(
     cluster: &ClusterState,
     request: &wire::AnnounceRequest,

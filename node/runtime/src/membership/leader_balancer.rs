@@ -19,7 +19,7 @@ const BUSY_PAUSE: Duration = Duration::from_secs(120);
 /// How often the preferred owners are checked.
 const LOOK: Duration = Duration::from_secs(2);
 
-/// Hands over what another node should own, until the node stops.
+/// Transfers shards to their preferred owners, until the node stops.
 pub async fn run(membership: Arc<ClusterContext>) {
     let mut version = membership.topology.version();
     let mut left_alone: HashMap<u16, Instant> = HashMap::new();
@@ -120,8 +120,8 @@ fn misplaced(
     })
 }
 
-/// Whether a node could own a shard now, as far as is known: it is there and stays, its replica follows and has the whole
-/// history, and it knows the catalog up to the position that the shard decides with.
+/// Whether a node appears able to own a shard: it is reachable and not leaving, its replica is following with full history, and
+/// its catalog has reached the shard's position.
 pub fn can_own(membership: &ClusterContext, node: NodeId, shard: u16, catalog: u64) -> bool {
     let mine;
     let heard;
@@ -208,7 +208,7 @@ fn heirs(membership: &ClusterContext, group: &Group) -> Vec<NodeId> {
         .collect()
 }
 
-/// Hands one group over to the voter that is furthest, if there is another one.
+/// Transfers a group to the most up-to-date other voter, if there is one.
 async fn hand_over(membership: &ClusterContext, group: &Group, until: Instant) {
     let mut refused: Vec<NodeId> = Vec::new();
     while Instant::now() < until {

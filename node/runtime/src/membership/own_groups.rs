@@ -16,7 +16,7 @@ use sojourn_proto::cluster as wire;
 use sojourn_proto::v1;
 use tokio::time::Instant;
 
-/// How one group is, here.
+/// The status of a local replica.
 pub fn group_status(group: &Group, catalog: u64, history_whole: bool) -> wire::GroupStatus {
     let (role, why, leader, term) = match group.role().borrow().clone() {
         Role::Owner { term, node, .. } => ("owner", String::new(), node, term),
@@ -27,7 +27,7 @@ pub fn group_status(group: &Group, catalog: u64, history_whole: bool) -> wire::G
     let figures = group.figures();
     let members = group.members();
     let applied = figures.applied_index.unwrap_or(0);
-    // one that is not applied here may still be undone
+    // A membership entry that has not been applied may still be rolled back.
     let settled = members.at.is_none_or(|at| at.index <= applied);
     wire::GroupStatus {
         group: group.id().0,
@@ -47,7 +47,7 @@ pub fn group_status(group: &Group, catalog: u64, history_whole: bool) -> wire::G
     }
 }
 
-/// What this node says of itself.
+/// This node's status, as reported to its peers.
 pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
     let peer_tls = membership.transport.figures().tls;
     let tls = membership
@@ -99,7 +99,7 @@ pub fn status(membership: &ClusterContext) -> wire::StatusResponse {
         events: NEWEST_LEVEL,
         comparisons: membership.topology.divergence.all(),
         cluster_level: membership.catalog.level().get(),
-        // builds between two releases have the same number, and differ in what they can read
+        // Builds between releases share a version number but may support different levels.
         program: format!("{}+{NEWEST_LEVEL}", env!("CARGO_PKG_VERSION")),
         disk_free: membership.disk.free(),
         disk_short: membership.disk.is_short(),
@@ -156,7 +156,7 @@ pub fn statuses(membership: &ClusterContext) -> Vec<wire::GroupStatus> {
     all
 }
 
-/// The hash that this node's replica made at an entry that asked for one.
+/// The state hash that this node's replica computed at a verification entry.
 pub async fn hash_at(
     membership: &ClusterContext,
     shard: u32,
@@ -173,7 +173,7 @@ pub async fn hash_at(
     else {
         return why(format!("node {} has no replica of it", membership.me));
     };
-    // applying an entry hashes first; what a snapshot covers is applied, and never hashed here
+    // The hash is ready once the entry is applied, unless a snapshot covered it, in which case there is none.
     let mut applied = shard.group.applied();
     let there = applied.wait_for(|at| at.is_some_and(|at| at.index >= index));
     if !matches!(tokio::time::timeout_at(until, there).await, Ok(Ok(_))) {
@@ -218,11 +218,11 @@ pub async fn propose_verify(
     answer
 }
 
-/// Whether a step belongs to a change that goes on, as far as this node knows: one that comes late would change what the
-/// layout was made from meanwhile.
+/// Whether a step belongs to the change in progress, as far as this node knows. A late step would invalidate a layout that has
+/// been derived since.
 fn is_of_its_change(cluster: &ClusterState, request: &wire::StepRequest) -> bool {
     let change = cluster.changing().filter(|c| c.id == request.change);
-    // only by hand, or by a version that does not say
+    // Manual steps and those from older versions name no change.
     request.change.is_empty()
         || change.is_some_and(|change| {
             change_state(change) == v1::ChangeState::Running || request.cancelling
@@ -300,12 +300,10 @@ fn transferred(outcome: Result<(), TransferError>) -> wire::StepResponse {
     answer
 }
 
-/// The group of a shard.
 pub fn group_of(shard: u16) -> GroupId {
     GroupId::of_shard(ShardId(shard))
 }
 
-/// A node's id as it is shown.
 pub fn shown(node: Option<NodeId>) -> String {
     node.map_or_else(
         || "an unknown node".to_owned(),

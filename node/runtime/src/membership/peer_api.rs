@@ -20,17 +20,15 @@ use tonic::{Request, Response, Status};
 
 /// How long adding a node may take.
 const JOIN_WITHIN: Duration = Duration::from_secs(5);
-/// How long an owner may take to say who belongs to its group.
+/// The timeout for asking an owner for its group's members.
 const MEMBERS_WITHIN: Duration = Duration::from_secs(2);
-/// What is asked of a node may wait at most this long.
+/// The longest wait that a peer can request.
 const WAIT_MAX: Duration = Duration::from_secs(60);
-/// A request is handed over once: the node that it reaches then owns the catalog, or does not know who does.
+/// A request is forwarded at most once: the next node either owns the catalog or does not know the owner.
 const HOPS_MAX: u32 = 1;
 
-/// The service.
 #[derive(Clone)]
 pub struct PeerApi {
-    /// The node.
     pub membership: Arc<ClusterContext>,
 }
 
@@ -56,7 +54,7 @@ impl PeerApi {
     }
 }
 
-/// A client of the owner of the catalog, for what was not handed over before.
+/// A client for the catalog's owner, unless the request has already been forwarded.
 fn owner_of_catalog(
     membership: &ClusterContext,
     hops: u32,
@@ -74,7 +72,7 @@ fn owner_of_catalog(
     Ok(NodesClient::new(channel))
 }
 
-/// Until when a question of another node may wait.
+/// The deadline of a peer's request.
 pub(super) fn wait(ms: u32) -> Instant {
     Instant::now() + Duration::from_millis(u64::from(ms)).min(WAIT_MAX)
 }
@@ -221,7 +219,7 @@ impl PeerApi {
         let mut version = membership.topology.own_version();
         let until = wait(request.within_ms);
         let news = version.wait_for(|version| *version != request.seen);
-        // without news, the same once more: it says that this node lives
+        // Respond even if nothing has changed, to show that this node is alive.
         drop(tokio::time::timeout_at(until, news).await);
         let version = *version.borrow();
         Ok(Response::new(wire::StatusResponse {
@@ -284,7 +282,7 @@ impl PeerApi {
     ) -> Answered<wire::MembersResponse> {
         let (_, shard) = self.group(request.into_inner().shard)?;
         let until = Instant::now() + MEMBERS_WITHIN;
-        // a deposed owner does not know who belongs to it since
+        // A deposed owner's view of the membership may be stale.
         let confirmed = match &shard {
             Some(shard) => shard.group.read_index(until).await.ok(),
             None => None,

@@ -16,14 +16,14 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-/// How long a question waits for news.
+/// How long a poll waits for a change.
 const WAIT: Duration = Duration::from_millis(1_000);
-/// How much longer the answer may take.
+/// The extra time allowed for another node's response to arrive.
 const LATE: Duration = Duration::from_millis(1_500);
-/// A node that could not be asked is asked again after this long.
+/// The retry delay after a failed poll.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Asks every node that the catalog knows, until the node stops. Also keeps the transport's addresses.
+/// Polls every node in the catalog and updates the transport's addresses, until this node stops.
 pub async fn hear(
     topology: Arc<Topology>,
     introductions: Arc<Introductions>,

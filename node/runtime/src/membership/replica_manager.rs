@@ -28,53 +28,49 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-/// How long the owner of a shard may take to say who belongs to it.
+/// The timeout for asking an owner for its group's members.
 const ASK_WITHIN: Duration = Duration::from_secs(2);
-/// What could not be opened or let go is tried again after this long.
+/// The retry delay for opening or removing a replica.
 const AGAIN: Duration = Duration::from_secs(1);
-/// A replica that closes itself again and again is opened again no sooner than this after the last time: it may be damaged,
-/// and its checkpoint is read each time.
+/// The minimum interval between reopenings of a replica that keeps closing itself. It may be damaged, and each attempt reads
+/// its checkpoint.
 const REOPEN_AFTER: Duration = Duration::from_secs(10);
 
-// Only replicas of shards are opened again. The catalog's own, which `bootstrap` opens, is not: when it closes itself, the node has
-// to be started again.
+// Only shard replicas are reopened. If the catalog's replica, which `bootstrap` opens, closes itself, the node must be
+// restarted.
 
 /// The latest error of each replica that cannot be opened, reopened or removed, by shard.
 pub type ReplicaFailures = Arc<Mutex<BTreeMap<u16, String>>>;
 
 /// Opens and removes this node's replicas.
 pub struct ReplicaManager {
-    /// This node.
     pub me: NodeId,
-    /// Where groups are opened.
+    /// Runs this node's Raft groups.
     pub host: Arc<Host>,
     /// The node's history.
     pub history: Arc<Store>,
     /// How long receipts are kept.
     pub keep: Keep,
-    /// The catalog.
     pub catalog: Arc<Catalog>,
-    /// Where actions go.
     pub actions: Arc<ActionContext>,
-    /// What is under way on the node.
+    /// Tracks the node's requests in flight.
     pub in_flight: Arc<InFlight>,
     /// The root of the supervision tree.
     pub supervisor: Supervisor,
-    /// The replicas.
     pub shards: Arc<Shards>,
-    /// Who owns what.
+    /// Tracks each shard's owner.
     pub topology: Arc<Topology>,
     /// Whether this node may own anything now.
     pub may_own: watch::Receiver<bool>,
-    /// The node stops.
+    /// Cancelled when the node stops.
     pub stop: CancellationToken,
-    /// What runs a replica, until it is let go.
+    /// Cancels a replica's tasks when it is removed.
     pub running: Mutex<HashMap<u16, CancellationToken>>,
     /// The connections to the other nodes.
     pub transport: Arc<PeerTransport>,
-    /// Replicas whose letting go has begun and not ended.
+    /// Replicas whose removal is in progress.
     pub leaving: Mutex<HashSet<u16>>,
-    /// Replicas that closed themselves, and when they were opened again last.
+    /// When each replica that closed itself was last reopened.
     pub reopened: Mutex<HashMap<u16, Instant>>,
     /// A replica has closed itself.
     pub closed: Arc<Notify>,
@@ -97,7 +93,7 @@ fn is_wanted(cluster: &ClusterState, layout: &Layout, shard: u16, me: NodeId) ->
     layout.voters(ShardId(shard)).contains(&me)
         || cluster.changing().is_some_and(|change| {
             let number = u32::from(shard);
-            // one that the layout before did not name either is a stranger to this change
+            // If the previous layout did not name this node either, the change does not involve it.
             let before = change.before.as_ref();
             let before = before.and_then(|l| l.shards.get(usize::from(shard)));
             change.shards.contains(&number)
@@ -107,15 +103,14 @@ fn is_wanted(cluster: &ClusterState, layout: &Layout, shard: u16, me: NodeId) ->
 }
 
 impl ReplicaManager {
-    /// Opens every replica that the layout names for this node, side by side: a restart reads checkpoints and replays
-    /// the log on all cores.
+    /// Opens this node's replicas in parallel, so that a restart uses all cores for checkpoints and log replay.
     ///
     /// # Errors
     /// One cannot be opened.
     pub async fn open_all(self: &Arc<Self>) -> Result<(), NodeError> {
         let cluster = self.topology.cluster();
         let layout = cluster.layout().map_err(NodeError::Other)?;
-        // what was being let go of when the process ended is ended first, whatever the layout says now
+        // First finish any removals that were interrupted, regardless of the current layout.
         for id in self.host.half_forgotten() {
             let Some(ShardId(number)) = id.shard() else {
                 continue;
@@ -132,7 +127,7 @@ impl ReplicaManager {
         let mut opening = JoinSet::new();
         for number in 0..layout.shards() {
             let named = layout.voters(ShardId(number)).contains(&self.me);
-            // what is there may count in its group, whatever the layout says: it is let go when the group says so
+            // A stored replica may still be a member despite the layout, so keep it until its group confirms otherwise.
             let there = stored.contains(&GroupId::of_shard(ShardId(number)));
             if (named || there) && !self.leaving.lock().contains(&number) {
                 let (replicas, layout) = (self.clone(), layout.clone());
@@ -168,7 +163,8 @@ impl ReplicaManager {
             match now.layout() {
                 Ok(layout) => {
                     let named = |n: &u16| layout.voters(ShardId(*n)).contains(&self.me);
-                    // what is to be opened is waited for by others; letting go asks them, and may take long
+                    // Open replicas first, because other nodes are waiting for them. Removal needs their confirmation and can
+                    // be slow.
                     let (first, then): (Vec<u16>, Vec<u16>) = (0..layout.shards()).partition(named);
                     for number in first.into_iter().chain(then) {
                         if !named(&number) && cluster.has_changed().unwrap_or(true) {
@@ -198,7 +194,7 @@ impl ReplicaManager {
                 if reported.is_empty() {
                     cluster.changed().await.is_ok()
                 } else {
-                    // a file system that refuses, say, does not report when it works again
+                    // Retry on a timer too, since nothing announces that a file system has recovered, for example.
                     let _ = tokio::time::timeout(AGAIN, cluster.changed()).await;
                     true
                 }
@@ -254,7 +250,7 @@ impl ReplicaManager {
             "this node is no longer a member; removing its replica"
         );
         self.leaving.lock().insert(number);
-        // the API does not find it any more, then it ends, then what it kept goes
+        // Hide the replica from the API, then stop it, then delete its data.
         let shard = self.shards.take(number);
         self.topology.own_changed();
         if let Some(running) = self.running.lock().remove(&number) {
@@ -264,8 +260,8 @@ impl ReplicaManager {
         Ok(self.end_leaving(id, number, false).await?)
     }
 
-    /// Opens a replica again that has closed itself; any other is left alone. A race in openraft can end a group's task while
-    /// nothing is wrong with what it keeps, and a machine that could not apply may be able to after a new start.
+    /// Reopens a replica if it has closed itself. A race in openraft can end a group's task although its data is intact, and a
+    /// state machine that failed to apply an entry may succeed after a restart.
     async fn open_again(&self, shard: Arc<Shard>, layout: &Layout) -> Result<(), NodeError> {
         let number = shard.number;
         let role = shard.group.role().borrow().clone();
@@ -293,14 +289,14 @@ impl ReplicaManager {
         let closed = self.host.close_group(GroupId::of_shard(ShardId(number)));
         closed.await.map_err(|e| NodeError::other(&e))?;
         if !self.stop.is_cancelled() {
-            // it takes the place of the closed one, which stays there until then: what fails comes here again
+            // The closed replica stays registered until this succeeds, so a failure is retried.
             self.run(self.open(number, layout).await?);
             self.topology.own_changed();
         }
         Ok(())
     }
 
-    /// Ends what letting go has begun; of a replica that is wanted again and still whole, only its closing.
+    /// Finishes a removal. A replica that is wanted again and still intact is only closed.
     async fn end_leaving(&self, id: GroupId, number: u16, wanted: bool) -> Result<(), NodeError> {
         if wanted && !self.host.half_forgotten().contains(&id) {
             let closed = self.host.close_group(id).await;
@@ -352,7 +348,7 @@ impl ReplicaManager {
 
     async fn forget(&self, id: GroupId, number: u16) -> Result<(), NodeError> {
         let other = |e: &dyn std::error::Error| NodeError::other(e);
-        // the mark first: should the node end in between, what is half there is not opened, and the next start goes on
+        // Write the marker first, so that after a crash the partial replica is not opened and its removal resumes.
         self.host.mark_forgotten(id).await.map_err(|e| other(&e))?;
         let history = self.history.clone();
         let forgotten = tokio::task::spawn_blocking(move || history.forget_shard(number));
@@ -372,7 +368,7 @@ impl ReplicaManager {
         ));
         let id = GroupId::of_shard(ShardId(number));
         let voters = layout.voters(ShardId(number)).to_vec();
-        // only the first layout begins groups: in every later one they exist, and this node is added to them
+        // Only the first layout creates groups. Later, this node is added to existing ones.
         let group = if layout.version() == 1 {
             self.host.open_group(id, machine.clone(), voters).await
         } else {
@@ -409,7 +405,7 @@ impl ReplicaManager {
                 if let Role::Owner { term, .. } = &*role.borrow() {
                     tracing::info!(shard = number, term, "this node now owns the shard");
                 }
-                // it may have closed before this looked
+                // The replica may have closed before this task started watching.
                 if matches!(&*role.borrow_and_update(), Role::Closed { .. }) {
                     closed.notify_one();
                 }
@@ -424,8 +420,8 @@ impl ReplicaManager {
     }
 }
 
-/// Reports a replica that had to be rebuilt: nothing is lost, but the operator should ask why. `known`: history
-/// knows of a checkpoint.
+/// Logs that a replica was rebuilt. Nothing is lost, but the operator should investigate. `known` means that history records a
+/// checkpoint.
 pub fn report_rebuild(group: &Group, known: bool) {
     let opened = group.opened();
     let from = match &opened.source {

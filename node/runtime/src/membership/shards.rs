@@ -48,14 +48,12 @@ impl Shards {
         self.slots.read().iter().flatten().cloned().collect()
     }
 
-    /// Adds a replica.
     pub fn put(&self, shard: Arc<Shard>) {
         if let Some(slot) = self.slots.write().get_mut(usize::from(shard.number)) {
             *slot = Some(shard);
         }
     }
 
-    /// Takes a replica out.
     pub fn take(&self, number: u16) -> Option<Arc<Shard>> {
         self.slots.write().get_mut(usize::from(number))?.take()
     }

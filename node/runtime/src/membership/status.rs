@@ -23,7 +23,6 @@ fn node_to(node: &stored::CatalogNode) -> v1::NodeInfo {
     }
 }
 
-/// A change.
 pub fn change_to(change: &stored::ClusterChange) -> v1::Change {
     v1::Change {
         id: change.id.clone(),
@@ -58,7 +57,7 @@ fn owner_of(membership: &ClusterContext, shard: u16) -> NodeId {
     }
 }
 
-/// Where clients send what.
+/// The routing information for clients.
 pub fn topology(membership: &ClusterContext) -> v1::Topology {
     let cluster = membership.topology.cluster();
     let askable = cluster
@@ -77,7 +76,7 @@ pub fn topology(membership: &ClusterContext) -> v1::Topology {
     }
 }
 
-/// All of it, without its problems.
+/// The cluster's status, without its health problems.
 pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
     let cluster = membership.topology.cluster();
     let heard = membership.topology.heard();
@@ -149,7 +148,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
         let id = own_groups::group_of(number).0;
         let of = |node: NodeId| groups_of(node)?.iter().find(|g| g.group == id);
         let owner = owners.get(usize::from(number)).copied().unwrap_or(0);
-        // who owns it knows best
+        // Prefer the owner's report.
         let best = of(owner).or_else(|| of(membership.me));
         let replicas = cluster.present().filter_map(|node| {
             let group = of(node.id)?;
@@ -216,7 +215,7 @@ pub fn of(membership: &ClusterContext) -> v1::ClusterStatus {
     }
 }
 
-/// The owner of a shard; 0 unless there is a sign that it still is.
+/// A shard's owner, or 0 without evidence that it still leads.
 pub fn living_owner(membership: &ClusterContext, shard: u16) -> NodeId {
     let replica = membership.shards.local(shard);
     living(
@@ -227,7 +226,7 @@ pub fn living_owner(membership: &ClusterContext, shard: u16) -> NodeId {
     )
 }
 
-/// A replica remembers its last leader, also over a restart and long after that one has gone.
+/// A replica remembers its last leader even across restarts, long after that leader has gone.
 fn living(
     membership: &ClusterContext,
     owner: NodeId,
@@ -240,7 +239,7 @@ fn living(
     membership.topology.claimed(id).unwrap_or(0)
 }
 
-/// Whether the owner of a shard has other members than the layout says.
+/// Whether the members that the owner reports differ from the layout.
 pub fn differs(shard: &v1::ShardStatus) -> bool {
     let is_known = shard
         .replicas

@@ -8,29 +8,26 @@ use sojourn_proto::cluster as wire;
 use std::collections::BTreeSet;
 use wire::step_request::Step;
 
-/// How a group is, at its owner.
+/// A group's actual membership, as its owner reports it.
 #[derive(Debug)]
 pub struct Truth {
-    /// Who owns it.
     pub owner: NodeId,
-    /// Who votes; between two sets of voters, those of both.
+    /// During joint consensus, the voters of both configurations.
     pub voters: BTreeSet<NodeId>,
-    /// Who listens.
     pub learners: BTreeSet<NodeId>,
     /// Whether its members are being changed, or were by an entry that the owner has not applied.
     pub changing: bool,
-    /// Between two sets of voters: who votes when that has ended.
+    /// During joint consensus, the voters of the new configuration.
     pub target: BTreeSet<NodeId>,
-    /// The position of the catalog that it decides with.
+    /// The catalog position that the shard's decisions use.
     pub catalog: u64,
 }
 
-/// Why a shard cannot be moved on now.
+/// Why a shard's move is blocked.
 #[derive(Debug)]
 pub struct Waits {
-    /// In words.
     pub why: String,
-    /// The node that has to come back first, if it is that.
+    /// The unreachable node that is blocking it, if any.
     pub node: Option<NodeId>,
 }
 
@@ -40,17 +37,16 @@ impl From<String> for Waits {
     }
 }
 
-/// Who is there.
+/// The availability of nodes, as far as this one knows.
 #[derive(Default)]
 pub struct Around {
-    /// Who cannot be reached now.
+    /// The unreachable nodes.
     pub away: BTreeSet<NodeId>,
-    /// Who could own the shard now.
+    /// The nodes that could own the shard now.
     pub able: BTreeSet<NodeId>,
 }
 
 impl Around {
-    /// As far as this node knows.
     pub fn of(membership: &ClusterContext, shard: u16, truth: &Truth) -> Around {
         let able =
             |node: &NodeId| leader_balancer::can_own(membership, *node, shard, truth.catalog);
@@ -63,18 +59,17 @@ impl Around {
     }
 }
 
-/// What brings a group nearer to its voters.
+/// The next action towards a group's target voters.
 #[derive(Debug)]
 pub enum Next {
-    /// Nothing: it has them.
+    /// The group already has its target voters.
     Moved,
-    /// A step.
     Take(Step),
     /// A step that cannot be taken now.
     Wait(Waits),
 }
 
-/// The next step that brings a group nearer to its voters. `caught_up`: who has everything.
+/// Chooses the next step towards the target voters. `caught_up` lists the nodes with complete replicas.
 pub fn next_step(
     truth: &Truth,
     target: &[NodeId],
@@ -92,7 +87,7 @@ pub fn next_step(
         let left = truth.learners.iter().find(|n| !wanted.contains(n));
         return left.map_or(Next::Moved, |node| Next::Take(Step::RemoveLearner(*node)));
     }
-    // each has everything before it votes
+    // A learner must catch up before it becomes a voter.
     let mut behind = wanted
         .iter()
         .filter(|n| !truth.voters.contains(n) && !caught_up.contains(n));
@@ -105,13 +100,13 @@ pub fn next_step(
             node: Some(*node),
         });
     }
-    // an owner that leaves would leave its group without one: it hands over first
+    // A departing owner transfers leadership first, so that the group is never without one.
     let mut voters = wanted.clone();
     if !wanted.contains(&truth.owner) {
         let mut heirs = target.iter().filter(|n| truth.voters.contains(n));
         match heirs.find(|n| around.able.contains(n)) {
             Some(heir) if !truth.changing => return Next::Take(Step::Transfer(*heir)),
-            // there will be no other heir
+            // No further candidate for ownership will be added.
             None if wanted.is_subset(&truth.voters) && !truth.changing => {
                 return Next::Wait(Waits {
                     why: format!(
@@ -138,7 +133,6 @@ pub fn next_step(
     }))
 }
 
-/// A step in words.
 pub fn describe(step: &Step) -> String {
     match step {
         Step::AddLearner(node) => format!("add node {node} as a learner"),

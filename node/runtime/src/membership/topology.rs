@@ -13,7 +13,7 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// Where a shard is decided.
+/// The location of a shard's owner.
 #[derive(Clone)]
 pub enum Owner {
     /// On this node.
@@ -37,9 +37,8 @@ pub struct PeerStatus {
     pub clock_offset: Option<i64>,
 }
 
-/// Who owns what.
+/// Tracks each shard's owner.
 pub struct Topology {
-    /// This node.
     pub me: NodeId,
     /// The shards whose replicas differ, as found by this node or reported by others.
     pub divergence: Divergence,
@@ -51,7 +50,7 @@ pub struct Topology {
 }
 
 impl Topology {
-    /// A node that has heard of no other.
+    /// Starts without any peer status.
     pub fn new(
         me: NodeId,
         shards: Arc<Shards>,
@@ -73,18 +72,18 @@ impl Topology {
         self.version.subscribe()
     }
 
-    /// A number that rises whenever what this node says of itself has changed. Nothing that it hears raises it: two nodes
-    /// that answered each other's news with news would never stop.
+    /// A counter that rises when this node's own status changes. Peer reports never raise it, or two nodes would wake each
+    /// other forever.
     pub fn own_version(&self) -> watch::Receiver<u64> {
         self.own.subscribe()
     }
 
-    /// Something has changed that this node has heard or been given.
+    /// Notifies watchers of a change that came from outside this node.
     pub fn changed(&self) {
         self.version.send_modify(|version| *version += 1);
     }
 
-    /// Something of this node itself has changed: requests that wait for its status are answered now.
+    /// Notes a change in this node's own status, which completes pending polls.
     pub fn own_changed(&self) {
         self.own.send_modify(|version| *version += 1);
         self.changed();
@@ -118,16 +117,15 @@ impl Topology {
         away
     }
 
-    /// Whether calls are forwarded to a node over its peer port. One that has not answered yet is taken to be of this
-    /// version.
+    /// Whether a node accepts forwarded calls on its peer port. One that has not responded yet is assumed to.
     pub fn takes_calls(&self, node: NodeId) -> bool {
         let heard = self.heard.lock();
         let status = heard.get(&node).and_then(|h| h.status.as_ref());
         status.is_none_or(|s| s.takes_calls)
     }
 
-    /// Nodes whose catalog cannot keep drafts, nor notes and tests with a version: they are of an earlier version. One that
-    /// has not answered yet is taken to be of this one.
+    /// The nodes that are too old to store drafts, version notes and tests. One that has not responded yet is assumed to be
+    /// current.
     pub fn without_drafts(&self) -> Vec<NodeId> {
         let heard = self.heard.lock();
         let earlier = heard.iter().filter(|(_, heard)| {
@@ -137,8 +135,8 @@ impl Topology {
         earlier.map(|(node, _)| *node).collect()
     }
 
-    /// Who owns a shard. What the own replica has heard counts, unless another node owns it in a later term: a replica that
-    /// does not belong to its group any more, or not yet, hears of no other.
+    /// A shard's owner according to the local replica, unless another node claims a later term. A replica outside its group
+    /// does not learn of new leaders.
     pub fn owner(&self, number: u16) -> Owner {
         let group = GroupId::of_shard(ShardId(number));
         if let Some(shard) = self.shards.local(number) {
@@ -187,7 +185,7 @@ impl Topology {
         self.heard.lock().clone()
     }
 
-    /// A node has answered its status.
+    /// Records a peer's status.
     pub fn hear(&self, node: NodeId, status: wire::StatusResponse, clock_offset: i64) {
         self.divergence.merge(&status.comparisons);
         let mut heard = self.heard.lock();
@@ -218,7 +216,7 @@ impl Topology {
         }
     }
 
-    /// A node cannot be asked.
+    /// Marks a peer as unreachable.
     pub fn lost(&self, node: NodeId, why: String) {
         let mut heard = self.heard.lock();
         let old = heard.remove(&node);
@@ -249,7 +247,7 @@ impl Topology {
         }
     }
 
-    /// A node is not a member any more.
+    /// Forgets a node that has left the cluster.
     pub fn forget(&self, node: NodeId) {
         if self.heard.lock().remove(&node).is_some() {
             self.changed();
@@ -257,7 +255,7 @@ impl Topology {
     }
 }
 
-/// Whether anything has changed that a caller may wait for. Clocks and positions always are.
+/// Whether a status has changed in a way that callers wait for. Clocks and log positions always change, so they are ignored.
 fn differs(old: &wire::StatusResponse, new: &wire::StatusResponse) -> bool {
     let same = |(old, new): (&wire::GroupStatus, &wire::GroupStatus)| {
         let (applied, last) = (new.applied, new.last);

@@ -13,12 +13,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 use tonic::transport::Channel;
 
-/// Shards that are hashed at the same time: hashing a large one holds up its apply.
+/// The maximum number of shards to hash at once. Hashing a large shard delays applying its entries.
 const AT_ONCE: usize = 4;
 /// The pause before a shard without an owner is asked again.
 const AGAIN: Duration = Duration::from_millis(50);
 
-/// Verifies these shards.
 pub async fn verify(
     membership: &Arc<ClusterContext>,
     shards: &[u16],
@@ -36,7 +35,7 @@ fn client(membership: &ClusterContext, node: NodeId) -> Result<NodesClient<Chann
     channel.map(NodesClient::new).map_err(|e| e.to_string())
 }
 
-/// Asks the owner for a position at which all hash; answers it with who the members are.
+/// Has the owner propose a verification entry, and returns its position and the group's members.
 async fn begin(membership: &ClusterContext, shard: u16) -> Result<(u64, BTreeSet<NodeId>), String> {
     let owner = match membership.topology.owner(shard) {
         Owner::Here(_) => membership.me,
@@ -116,7 +115,7 @@ pub fn record(membership: &ClusterContext, shard: u16, index: u64, replicas: &[v
     }
 }
 
-/// The hash that a node's replica made at an entry that asked for one.
+/// The state hash that a node's replica computed at a verification entry.
 pub async fn hash_of(
     membership: &ClusterContext,
     node: NodeId,

@@ -6,7 +6,7 @@ use sojourn_cluster::layout::Layout;
 use sojourn_cluster::{Host, NodeId, Role, ShardId};
 use sojourn_engine::history::Store;
 
-/// Waits until this node owns the shards that only it can own, and checks that their history fits to their log.
+/// Waits until this node owns the shards for which it is the only voter, and checks that their history matches their log.
 pub(super) async fn own_what_nobody_else_can(
     host: &Host,
     shards: &Shards,
@@ -17,7 +17,7 @@ pub(super) async fn own_what_nobody_else_can(
     for shard in shards.all() {
         let voters = shard.group.members().voters;
         let named = layout.voters(ShardId(shard.number));
-        // one that has just been begun has no members yet
+        // A newly created group has no members yet.
         let only_here = voters.iter().eq([&me]) || (voters.is_empty() && *named == [me]);
         if !only_here {
             continue;
@@ -38,7 +38,7 @@ pub(super) async fn own_what_nobody_else_can(
         // the group's own index: entries without decisions never reach the shard's state
         let applied = shard.group.applied().borrow().map_or(0, |p| p.index);
         if let Some(why) = shard.machine.beyond_log(applied)? {
-            // what is decided from here on would not be written to it
+            // New decisions would not be written to this history.
             history.mark_corrupt(why);
             history.sound()?;
         }

@@ -1,5 +1,3 @@
-//! Why a node does not start.
-
 use crate::node_error::NodeError;
 
 #[test]

@@ -10,18 +10,18 @@ use std::fs;
 use std::path::Path;
 use tempfile::TempDir;
 
-/// The catalog, and as many shards as there may be.
+/// The maximum number of shards, plus the catalog.
 const GROUPS: u64 = 1_025;
 
 /// What is wrong with the checkpoints.
 #[derive(Debug, Default, Serialize)]
 pub(super) struct Checkpoints {
     pub damage: Option<String>,
-    /// Why they were not looked at.
+    /// Why the check was skipped.
     pub unchecked: Option<String>,
-    /// Groups without one although history knows of one: they are rebuilt.
+    /// Groups that lack a checkpoint that history records. They will be rebuilt.
     pub missing: Vec<String>,
-    /// Up to which entry each group's checkpoint goes, by the group's number.
+    /// The last log index in each group's checkpoint.
     pub covered: BTreeMap<u64, u64>,
 }
 
@@ -29,11 +29,11 @@ pub(super) struct Checkpoints {
 #[derive(Debug, Default, Serialize)]
 pub(super) struct History {
     pub damage: Option<String>,
-    /// Why it was not looked at.
+    /// Why the check was skipped.
     pub unchecked: Option<String>,
     /// How many decisions it has.
     pub records: u64,
-    /// Up to which entry it goes, by shard.
+    /// The last log index in each shard's history.
     pub up_to: BTreeMap<u16, u64>,
 }
 

@@ -1,5 +1,3 @@
-//! Nodes as processes of one command.
-
 use crate::cli::several::Addresses;
 
 #[test]

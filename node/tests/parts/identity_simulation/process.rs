@@ -37,10 +37,10 @@ enum Listener {
 pub struct Net {
     dice: Mutex<Dice>,
     slowest_ms: u64,
-    /// One of so many calls fails.
+    /// One in this many calls fails.
     fails: u64,
     listeners: Mutex<BTreeMap<String, Listener>>,
-    /// Every admission: the process that has admitted, and the one that it has.
+    /// Every admission, as the admitting and the admitted process.
     pub admissions: Mutex<Vec<(u64, u64)>>,
 }
 
@@ -69,7 +69,7 @@ impl Net {
         listener.filter(|found| !matches!(found, Listener::Member(process, _) if !process.runs()))
     }
 
-    /// Starts a process on an empty folder, and asks it to begin a cluster within so many milliseconds.
+    /// Starts a process on an empty folder, and asks it to create a cluster within the given number of milliseconds.
     pub async fn found(
         self: &Arc<Net>,
         address: &str,

@@ -19,10 +19,10 @@ pub(super) struct OneStream {
     pub channel: Channel,
     pub ids: Arc<AtomicU64>,
     pub load: Load,
-    /// Its virtual clients, numbered among the `step` of its node.
+    /// This stream's virtual clients, numbered among its node's `step` clients.
     pub slots: Vec<usize>,
     pub step: usize,
-    /// Those of its node.
+    /// The customers that its node owns.
     pub customers: Arc<Vec<usize>>,
 }
 
@@ -62,7 +62,7 @@ impl OneStream {
         }
     }
 
-    /// The number of a signal is the virtual client that sent it.
+    /// Runs a closed loop. A signal's number identifies the virtual client that sent it.
     pub async fn closed(self) -> Result<Run, Status> {
         let (requests, mut answers) = self.begin().await?;
         let begin = Instant::now() + self.load.warm_up;
@@ -75,7 +75,7 @@ impl OneStream {
             .collect();
         let mut started = vec![Instant::now(); turns.len()];
         let send = |number: usize, turn: &mut Turn| {
-            // a stream that has ended says so in its answers
+            // A failed send can be ignored, because the response stream reports the failure.
             let customer = self.customers[turn.next()];
             let _ = requests.send(self.request(number as u64, customer));
         };
@@ -120,7 +120,7 @@ impl OneStream {
         Ok(run)
     }
 
-    /// Signals begin at their time; the answers are taken beside.
+    /// Runs an open loop: sends signals on schedule, and reads the responses concurrently.
     pub async fn open(
         self,
         rate: f64,
@@ -148,13 +148,13 @@ impl OneStream {
                     let turn = (number * count_of_streams + place) % self.customers.len();
                     let customer = self.customers[turn];
                     under_way.insert(sent, intended);
-                    // a stream that has ended says so in its answers
+                    // A failed send can be ignored, because the response stream reports the failure.
                     let _ = requests.send(self.request(sent, customer));
                     sent += 1;
                     if !sent.is_multiple_of(64) {
                         continue;
                     }
-                    // while behind, the sleep is always over: let the connection work all the same
+                    // A sender that is behind schedule never sleeps, so yield to let the connection make progress.
                     tokio::task::yield_now().await;
                 }
                 message = answers.message() => {

@@ -1,4 +1,4 @@
-//! The text that is shown of a cluster, exactly.
+//! Checks the exact text that the cluster commands print.
 
 use super::*;
 

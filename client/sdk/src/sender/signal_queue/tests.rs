@@ -1,4 +1,4 @@
-//! The queue on its own: every case says what is added, what the server does and what must come out.
+//! Tests the queue in isolation, with scripted server responses.
 
 use super::*;
 use crate::nodes::address;
@@ -35,7 +35,7 @@ impl Fixture {
         fixture
     }
 
-    /// These links are open, and nothing is known of shards.
+    /// Opens these links, with an unknown topology.
     fn links(&mut self, open: &[LinkId]) {
         self.routes(&View::default(), open);
     }
@@ -63,7 +63,7 @@ impl Fixture {
         answer
     }
 
-    /// Sends all that may go; the ids in their order.
+    /// Sends all ready signals, and returns their IDs in order.
     fn send(&mut self) -> Vec<(u64, String)> {
         self.send_on(ONE)
     }
@@ -258,7 +258,7 @@ fn a_deadline_before_sending_is_an_error_and_the_signal_is_not_sent() {
 #[test]
 fn codes_become_outcomes() {
     use tonic::Code as C;
-    // (what an earlier attempt met, what this one met, what the caller gets)
+    // The earlier attempt's error, this attempt's error, and the caller's result.
     let cases = [
         (None, C::InvalidArgument, "refused"),
         (None, C::PermissionDenied, "refused"),
@@ -453,7 +453,7 @@ fn the_next_of_a_customer_waits_for_the_earlier_also_when_its_shard_has_moved() 
         Vec::<String>::new(),
         "its pause is not over"
     );
-    // nor need it be, once there is another node to ask
+    // The backoff ends early once another node is available.
     fixture.routes(&moved, &[1, 2]);
     let again = fixture.send_on(2);
     assert_eq!(again[0].1, "1");
@@ -493,14 +493,14 @@ fn a_mute_link_is_passed_over_and_its_late_receipt_counts_all_the_same() {
     fixture.pass(TRY_LOOK);
     assert_eq!(fixture.ids_on(2), ["1"]);
     assert!(fixture.queue.is_calm(1) && !fixture.queue.is_calm(2));
-    // a refusal of the attempt that was given up is no news of the one under way
+    // A refusal of the abandoned attempt does not affect the current one.
     fixture.error_on(1, sent[0].0, tonic::Code::InvalidArgument);
     assert!(first.try_recv().is_err());
     fixture.receipt_on(1, sent[0].0);
     assert!(matches!(first.try_recv(), Ok(Ok(Outcome::Done(_)))));
     assert!(fixture.queue.is_calm(2));
     assert_eq!(fixture.ids_on(1), ["2"]);
-    // alone, a link may be as mute as it likes
+    // The only link never times out.
     fixture.links(&[1]);
     fixture.pass(TRY);
     assert_eq!(fixture.ids_on(1), Vec::<String>::new());

@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 
 /// What a location has for one backup.
 pub struct Found {
-    /// The changes.
     pub logs: Logs,
     /// The backup and the log together have every change up to this time.
     pub until: i64,

@@ -33,7 +33,6 @@ pub(crate) struct Recorder {
     targets: Mutex<BTreeMap<String, Arc<Target>>>,
 }
 
-/// One location.
 #[derive(Default)]
 struct Target {
     place: String,

@@ -20,7 +20,6 @@ const TOKEN_URL: &str = "endpoint.definition.auth.oauth2.token_url";
 
 /// An endpoint that is ready to be stored.
 pub struct Prepared {
-    /// The endpoint.
     pub endpoint: v1::Endpoint,
     /// Warnings about its definition.
     pub warnings: Vec<String>,

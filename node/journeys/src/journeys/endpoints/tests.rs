@@ -1,5 +1,3 @@
-//! An endpoint as all nodes know it.
-
 use crate::journeys::endpoints::add;
 use sojourn_proto::v1::{Breaker, EndpointState};
 

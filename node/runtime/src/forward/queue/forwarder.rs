@@ -18,11 +18,11 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// A queue that could not go on is looked at again after this long; sooner when an owner changes.
+/// The retry delay for a blocked queue. A change of owner ends it early.
 const AGAIN: Duration = Duration::from_millis(20);
-/// What waits for an answer no longer than this is not sent any more.
+/// A signal that is this close to its deadline is not sent.
 const LAST_MOMENT: Duration = Duration::from_millis(10);
-/// What is taken from a channel at once.
+/// The maximum number of messages to receive from a channel at once.
 const AT_ONCE: usize = 256;
 
 /// The signals of one customer, in order.
@@ -30,30 +30,30 @@ const AT_ONCE: usize = 256;
 struct CustomerQueue {
     items: VecDeque<Item>,
     under_way: usize,
-    /// Those under way are on this node.
+    /// Whether the signals in flight are on this node.
     here: bool,
-    /// One of them came back: nothing goes until all have.
+    /// One of the signals in flight was returned, so nothing is sent until all are back.
     came_back: bool,
-    /// Something of the customer was left behind on this node when it was looked last.
+    /// Whether the customer had requests left behind on this node at the last check.
     left_behind: bool,
-    /// Nothing goes before this.
+    /// The earliest time for the next attempt.
     pause: Option<Instant>,
 }
 
 struct NodeStream {
     address: String,
     signals: mpsc::UnboundedSender<v1::StreamRequest>,
-    /// Dropping this ends its stream: what waits for it comes back.
+    /// Dropping this ends the stream and returns its pending signals.
     _carries: DropGuard,
 }
 
-/// Keeps the queues of a node.
+/// Owns and drives a node's queues.
 pub struct Forwarder {
     queue: Arc<ForwardQueue>,
     topology: Arc<Topology>,
     connections: Arc<Connections>,
     events: mpsc::UnboundedReceiver<Event>,
-    /// Of signals that were handed to their customer on this node.
+    /// Carries the replies of local customers.
     replies: mpsc::UnboundedSender<(u64, Reply)>,
     answered: mpsc::UnboundedReceiver<(u64, Reply)>,
     customers: HashMap<Arc<CustomerKey>, CustomerQueue>,
@@ -143,7 +143,7 @@ impl Forwarder {
         }
     }
 
-    /// Nodes that cannot be reached are not waited for: others may own their shards soon.
+    /// Abandons the streams to unreachable nodes, whose shards may soon have new owners.
     fn leave_lost(&mut self) {
         if self.streams.is_empty() {
             return;
@@ -164,7 +164,7 @@ impl Forwarder {
                     queue.came_back = true;
                     queue.pause = Some(Instant::now() + AGAIN);
                 }
-                // one that comes back was before what came meanwhile
+                // A returned signal goes ahead of those that arrived after it.
                 let at = queue.items.partition_point(|i| i.number < item.number);
                 queue.items.insert(at, item);
                 self.go_on(&customer);
@@ -204,9 +204,9 @@ impl Forwarder {
         queue.items.get_mut(at.ok()?)
     }
 
-    /// One that was under way is answered, or comes back.
+    /// Handles the reply to a signal in flight, which either completes or requeues it.
     fn answered(&mut self, number: u64, reply: Reply) {
-        // an answer to one that is not waited for any more
+        // Ignore a reply to a signal that is no longer pending.
         let Some(customer) = self.numbers.get(&number).cloned() else {
             return;
         };
@@ -248,7 +248,7 @@ impl Forwarder {
         self.deadlines.remove(&(item.until, item.number));
         let reply = match reply {
             Reply::Receipt(_) | Reply::Unknown(_) | Reply::Link(_) => reply,
-            // whatever a later attempt met
+            // An earlier attempt may have succeeded, regardless of this error.
             _ if item.maybe => {
                 Reply::Unknown("the connection to the owner broke before it responded".into())
             }
@@ -258,7 +258,7 @@ impl Forwarder {
         self.queue.reply(item, reply);
     }
 
-    /// Nothing was done, and who owns the shard now, as far as is known.
+    /// The reply for an unprocessed signal, naming the shard's owner if it is known.
     fn nowhere(&self, customer: &CustomerKey) -> Reply {
         let shard = self.queue.shards.of(customer.hash);
         let owner = match self.topology.owner(shard) {
@@ -338,7 +338,7 @@ impl Forwarder {
             return;
         }
         let next = queue.items.iter().find(|item| !item.under_way);
-        // one whose time is over in a moment could only become unknown
+        // Sending a signal that is about to expire would only make its outcome unknown.
         if next.is_none_or(|item| item.until <= now + LAST_MOMENT) {
             return;
         }
@@ -346,7 +346,7 @@ impl Forwarder {
         let shard = self.queue.shards.of(customer.hash);
         let left_behind = self.queue.shards.local(shard);
         let left_behind = left_behind.is_some_and(|shard| shard.customers.is_left_behind(customer));
-        // what was left behind comes back a moment before it counts as such no more, and may not have been taken yet
+        // Requests that were left behind are returned just before the flag clears, so they may still be in the channel.
         if left_behind || queue.left_behind {
             queue.left_behind = left_behind;
             queue.pause = again;
@@ -380,7 +380,7 @@ impl Forwarder {
         }
     }
 
-    /// Hands to the customer on this node all that waits, in order.
+    /// Submits all waiting signals to the local customer, in order.
     fn send_here(&mut self, customer: &Arc<CustomerKey>, queue: &mut CustomerQueue) {
         if queue.under_way == 0 {
             queue.came_back = false;
@@ -429,7 +429,7 @@ async fn sleep_until(wake: Option<Instant>) {
     }
 }
 
-/// Whether one that is refused so waits for its turn instead.
+/// Whether a signal with this refusal should stay queued and be retried.
 fn waits(reply: &Reply, responder: &Responder) -> bool {
     const OF_TURNS: [&str; 3] = ["overloaded_customer", "overloaded_shard", "overloaded_node"];
     let Reply::Overloaded { cause, .. } = reply else {
@@ -438,7 +438,7 @@ fn waits(reply: &Reply, responder: &Responder) -> bool {
     responder.waits_its_turn() && OF_TURNS.contains(cause)
 }
 
-/// What another node's error says to a queue.
+/// Converts another node's error to a reply.
 fn answer_of(error: v1::ItemError) -> Reply {
     if error.cause == NOT_OWNER {
         return Reply::NotOwner;
@@ -459,7 +459,7 @@ fn answer_of(error: v1::ItemError) -> Reply {
     }
 }
 
-/// A signal as it goes to another node.
+/// Encodes a signal for another node.
 fn frame(item: &Item) -> v1::StreamRequest {
     let signal = match &*item.input {
         Input::Signal { sent, routing, .. } => {

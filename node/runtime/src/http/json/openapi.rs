@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 const DESCRIPTION: &str = "Every operation is a POST with a JSON body. Times are microseconds since 1970-01-01T00:00:00Z. \
     Integers beyond 2^53 are returned as strings. Streaming methods are available only over gRPC.";
 
-/// Generates the document.
 pub fn document(operations: &Operations) -> Value {
     let mut schemas = Schemas::default();
     // Requests come first, because a message that is also used in responses must not require more of a caller.

@@ -1,5 +1,3 @@
-//! Which pages may call a node.
-
 use crate::http::OwnPages;
 use http::{HeaderMap, HeaderValue, Method, header};
 
@@ -31,7 +29,7 @@ fn only_programs_and_own_pages_may_post() {
             true,
         ),
         ("localhost:7411", none, Some("same-origin"), true),
-        // another site, another port of this machine, a name that points here
+        // Another site, another local port, and a rebound DNS name.
         (
             "127.0.0.1:7411",
             Some("https://evil.example"),
@@ -53,7 +51,7 @@ fn only_programs_and_own_pages_may_post() {
             false,
         ),
         ("evil.example:7411", none, Some("same-origin"), false),
-        // a page without an origin: a file, or a frame that is locked in
+        // An opaque origin, such as a file or a sandboxed frame.
         ("127.0.0.1:7411", Some("null"), Some("cross-site"), false),
         ("127.0.0.1:7411", Some("null"), none, false),
         ("127.0.0.1:7411", none, Some("none"), false),

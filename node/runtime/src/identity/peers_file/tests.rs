@@ -1,4 +1,5 @@
-//! Folders that are started, run, are copied and put back, by seed: the starts tell exactly those that have forgotten something.
+//! Starts, copies and restores folders at random, and checks that the recorded starts expose exactly those that have lost
+//! writes.
 
 use crate::identity::peers_file::{add_start, continues};
 use sojourn_cluster::sim::Dice;

@@ -1,5 +1,3 @@
-//! When nodes are replaced, and when they are spared.
-
 use super::replacement::{Grace, to_remove};
 use crate::membership::auto_rebalance::Spared;
 use sojourn_engine::catalog::ClusterState;

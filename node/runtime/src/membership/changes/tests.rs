@@ -1,5 +1,3 @@
-//! Changes of the cluster that make sense, and others.
-
 use crate::membership::changes::{notes, plan};
 use sojourn_cluster::NodeId;
 use sojourn_engine::catalog::ClusterState;
@@ -155,7 +153,7 @@ fn a_node_that_is_removed_is_left_first_and_one_that_is_gone_at_once() {
     let away = BTreeMap::from([(4, "no answer".to_owned())]);
     let planned = plan(&idle, &[wish(Kind::Remove(4))], &away, &voters).expect("a plan");
     assert_eq!(planned.nodes[0].state, v1::NodeState::Removed as u32);
-    // one without shards may vote in the catalog, which needs it until it does not any more
+    // A node without shards is still needed while it votes in the catalog.
     let two = cluster(&[Active; 2], &[&[1], &[1]]);
     let both = BTreeSet::from([1, 2]);
     let planned = plan(&two, &[wish(Kind::Remove(2))], &none, &both).expect("a plan");

@@ -1,5 +1,3 @@
-//! One step after the other, from one layout to the next.
-
 use crate::membership::step::{Around, Next, Truth, describe, next_step};
 use sojourn_cluster::NodeId;
 use std::collections::BTreeSet;
@@ -23,11 +21,11 @@ fn truth(owner: NodeId, voters: &[NodeId], target: &[NodeId]) -> Truth {
 #[test]
 fn an_owner_that_leaves_hands_over_to_one_that_can_own() {
     for (voters, target, all_able, without_1) in [
-        // the preferred one cannot: the next takes over
+        // The preferred owner cannot take over, so the next one does.
         (vec![1, 2, 3, 4], vec![1, 2, 4], "to node 1", "to node 2"),
-        // the only one that votes already cannot: others are made voters first
+        // The only remaining voter cannot take over, so others are promoted first.
         (vec![1, 3], vec![1, 4], "to node 1", "make [1, 3, 4]"),
-        // there will be no other: it is waited for
+        // There is no other candidate, so wait for this one.
         (vec![1, 3], vec![1], "to node 1", "wait for 1"),
         (vec![1, 2, 3], vec![1], "to node 1", "wait for 1"),
     ] {
@@ -48,7 +46,7 @@ fn an_owner_that_leaves_hands_over_to_one_that_can_own() {
 #[test]
 fn nobody_who_is_away_is_made_a_voter() {
     for (voters, target, caught_up, away, expected) in [
-        // those that are there catch up first
+        // Reachable nodes catch up first.
         (
             vec![1],
             vec![4, 5],
@@ -58,7 +56,7 @@ fn nobody_who_is_away_is_made_a_voter() {
         ),
         (vec![1], vec![4, 5], vec![5], vec![4], "wait for 4"),
         (vec![1], vec![4, 5], vec![4, 5], vec![], "make [1, 4, 5]"),
-        // one that voted before may be away, a majority may not
+        // An existing voter may be unreachable, but a majority may not.
         (
             vec![1, 2, 3],
             vec![1, 2, 4],
