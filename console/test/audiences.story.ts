@@ -109,7 +109,7 @@ test("everyone on the Pro plan who hasn't logged in for 14 days gets an email, a
   await page.getByText("More options").click();
   await enter(page, "Journeys react after", "0");
   await user.sees("2 of 5 customers");
-  await user.sees(/not been known for long enough: 1/);
+  await user.sees("Of the rest, 1 has a missing value or too little history.");
   await choose(page, "New customers", "Include them immediately");
   await user.sees("3 of 5 customers");
   await choose(page, "New customers", "Wait for the whole period");
