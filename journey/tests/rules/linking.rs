@@ -4,7 +4,7 @@ use sojourn_journey::contact::consent::unsubscribed_at;
 use sojourn_journey::customer::{Attribute, Customer, CustomerChange};
 use sojourn_journey::feature::NEWEST_LEVEL;
 use sojourn_journey::linking::{Link, LinkCause, Settings};
-use sojourn_journey::signal::Identifier;
+use sojourn_journey::signal::{Identifier, Signal};
 use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
 
@@ -171,8 +171,12 @@ fn a_merge_keeps_the_newest_attributes_and_any_opt_out() {
 #[test]
 fn the_address_is_the_newest_by_event_time() {
     let mut ada = customer("crm_id=1 email=a@x email=b@x email=c@x");
+    let signal = |identifiers: &str| Signal {
+        identifiers: ids(identifiers),
+        ..crate::helper::signal("web.seen", "1", Time(0))
+    };
     for (email, time, expected) in [("a", 1, "a"), ("b", 5, "b"), ("b", 9, "b"), ("c", 7, "b")] {
-        let sent = ids(&format!("crm_id=1 email={email}@x"));
+        let sent = signal(&format!("crm_id=1 email={email}@x"));
         let latest = ada.newest_identifiers(Some(&settings()), &sent, Time(time), NEWEST_LEVEL);
         ada.apply(&CustomerChange {
             latest,
@@ -182,7 +186,7 @@ fn the_address_is_the_newest_by_event_time() {
     }
     let alone = ada.newest_identifiers(
         Some(&settings()),
-        &ids("email=a@x visitor=v"),
+        &signal("email=a@x visitor=v"),
         Time(20),
         NEWEST_LEVEL,
     );
