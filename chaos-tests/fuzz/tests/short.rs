@@ -1,5 +1,5 @@
 //! Every target for a moment, without libFuzzer: its seeds, and what slips of a finger make of them. The slips follow from a
-//! fixed number, so a failure comes again; the long runs are libFuzzer's, see `docs/develop/testing.md`.
+//! fixed number, so a failure comes again; the long runs are libFuzzer's, see `docs/develop/deep-testing.md`.
 
 #[cfg(target_os = "linux")]
 #[path = "short/rendering.rs"]

@@ -1,4 +1,4 @@
-"""Computes a card's table in SQL from the ledger, by the rules in docs/measure/analytics.md and docs/measure/paths.md."""
+"""Computes a card's table in SQL from the ledger, by the rules in the manual."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,5 +1,5 @@
 //! Some simulated worlds, each run to its end. Their seeds are fixed: new ones are looked for by the program, see
-//! `docs/develop/testing.md`.
+//! `docs/develop/deep-testing.md`.
 
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::simulation::seed::Plan;

@@ -1,5 +1,5 @@
 //! The loan story: figures that a plain table gives too. Most stories import a synthetic log, which is there everywhere; two
-//! take the bank's file, and say so where it is absent. The whole of it is imported by the trial program (`docs/develop/testing.md`).
+//! take the bank's file, and say so where it is absent. The whole of it is imported by the trial program (`docs/develop/deep-testing.md`).
 
 use crate::support::{chance, json, skipped};
 use anyhow::{Result, ensure};
