@@ -1,4 +1,4 @@
-"""Measures the console's Home and Records pages and its searches, alternating between builds. See docs/production/performance.md."""
+"""Measures the console's Home, Records and searches, alternating between builds. See docs/production/performance.md."""
 
 import argparse
 import tempfile
