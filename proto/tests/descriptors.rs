@@ -16,6 +16,6 @@ fn every_public_schema_is_in_one_go_package() {
         prost::Message::decode(sojourn_proto::DESCRIPTORS).unwrap();
     for file in set.file.iter().filter(|f| f.package() == "sojourn.v1") {
         let package = file.options.as_ref().map(|options| options.go_package());
-        assert_eq!(package, Some("sojourn/v1;sojournv1"), "{}", file.name());
+        assert_eq!(package, Some("sojourn/v1"), "{}", file.name());
     }
 }
