@@ -1,9 +1,7 @@
 //! Reads protobuf fields in place, for scans that need little of each message and cannot afford to allocate. [`Writer`]
 //! does the reverse.
 
-mod writer;
-
-pub(crate) use writer::Writer;
+pub(crate) use sojourn_proto::codec::Writer;
 
 use crate::convert::Unreadable;
 

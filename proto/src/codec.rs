@@ -2,6 +2,9 @@
 //! reports a malformed message as the sender's error, with the field named, rather than as `INTERNAL`.
 
 mod acks;
+mod writer;
+
+pub use writer::Writer;
 
 use crate::list_limits;
 use bytes::{Buf, BufMut, Bytes};
@@ -63,12 +66,12 @@ impl<T: Message + 'static> Encoder for MessageEncoder<T> {
 
     fn encode(&mut self, message: T, buf: &mut EncodeBuf<'_>) -> Result<(), Status> {
         // Growing the vector costs less than the extra pass in which `encode_to_vec` measures the message.
-        let mut encoded = Vec::with_capacity(USUAL_BYTES);
+        let mut encoded = Writer::with_capacity(USUAL_BYTES);
         match (&message as &dyn Any).downcast_ref() {
             Some(response) => acks::encode(response, &mut encoded),
-            None => message.encode_raw(&mut encoded),
+            None => message.encode_raw(encoded.buffer()),
         }
-        buf.put_slice(&encoded);
+        buf.put_slice(&encoded.finish());
         Ok(())
     }
 

@@ -1,11 +1,12 @@
 //! Builds a signal's receipt from its record, so that a duplicate can get the original receipt for as long as the
 //! record exists.
 
-use super::decision::Decision;
+use super::decision::{Decision, DecisionPart};
 use crate::convert::event::fate_to;
 use crate::convert::value::identifier_to;
 use crate::request::Input;
 use bytes::Bytes;
+use sojourn_journey::identifier::ExecutionIdFormat;
 use sojourn_proto::{stored, v1};
 
 /// The note on a duplicate whose content differs from the original's.
@@ -19,6 +20,7 @@ pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
         stored::cause::Cause::Command(c) => (c.id.clone(), String::new()),
         _ => (String::new(), String::new()),
     };
+    let ids = ExecutionIdFormat::new(decision.hash);
     v1::Receipt {
         signal_id,
         source,
@@ -35,7 +37,11 @@ pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
         duplicate: false,
         content_differs: false,
         time_ahead: decision.time_ahead,
-        parts: decision.parts.iter().map(|p| part(decision, p)).collect(),
+        parts: decision
+            .parts
+            .iter()
+            .map(|p| part(decision, p, &ids))
+            .collect(),
         notes: decision.notes.clone(),
     }
 }
@@ -68,11 +74,11 @@ fn is_signal(decision: &Decision) -> bool {
     matches!(decision.cause, stored::cause::Cause::Signal(_))
 }
 
-fn part(decision: &Decision, part: &super::decision::DecisionPart) -> v1::ReceiptPart {
+fn part(decision: &Decision, part: &DecisionPart, ids: &ExecutionIdFormat) -> v1::ReceiptPart {
     let execution = if part.run == 0 {
         String::new()
     } else {
-        decision.execution_id(part).text().as_str().to_owned()
+        ids.text(decision.execution_id(part)).as_str().to_owned()
     };
     v1::ReceiptPart {
         execution,

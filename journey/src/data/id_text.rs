@@ -1,6 +1,7 @@
 //! Formats the IDs that every receipt carries. `write!` takes about five times as long, and grows its string repeatedly.
 
 /// The text of an ID, built on the stack. It has room for four numbers and their separators.
+#[derive(Clone, Copy)]
 pub struct IdText {
     bytes: [u8; 84],
     len: usize,

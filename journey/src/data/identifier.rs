@@ -92,14 +92,31 @@ pub fn slot_hash(journey: &str, instance: Option<&str>) -> u64 {
 }
 
 pub(crate) fn hash_of(parts: &[&str]) -> u64 {
-    let mut bytes = Vec::with_capacity(parts.iter().map(|p| p.len() + 2).sum());
+    // A receipt hashes the name of each of its journeys, so short input stays on the stack.
+    let mut buffer = [0; 128];
+    if let Some(length) = join(parts, &mut buffer) {
+        return xxh3_64(&buffer[..length]);
+    }
+    let mut long = vec![0; parts.iter().map(|part| part.len() + 2).sum()];
+    join(parts, &mut long);
+    xxh3_64(&long)
+}
+
+/// Writes each part after its length, and returns the number of bytes, or `None` if they do not fit.
+fn join(parts: &[&str], out: &mut [u8]) -> Option<usize> {
+    let mut end: usize = 0;
     for part in parts {
+        let start = end + 2;
+        end = start + part.len();
+        if end > out.len() {
+            return None;
+        }
         // Every part is limited to far less than 64 KiB. Saturating keeps the hash deterministic even for a longer one.
         let length = u16::try_from(part.len()).unwrap_or(u16::MAX);
-        bytes.extend_from_slice(&length.to_be_bytes());
-        bytes.extend_from_slice(part.as_bytes());
+        [out[start - 2], out[start - 1]] = length.to_be_bytes();
+        out[start..end].copy_from_slice(part.as_bytes());
     }
-    xxh3_64(&bytes)
+    Some(end)
 }
 
 /// An execution's ID, written `<customer hash>-<slot hash>-<run>` with 16 hex digits per hash. The hashes only locate a
@@ -117,11 +134,7 @@ pub struct ExecutionId {
 impl ExecutionId {
     /// Its text, without the cost of a formatter.
     pub fn text(&self) -> IdText {
-        let mut text = IdText::default();
-        text.hex(self.customer, 16).separator(b'-');
-        text.hex(self.slot, 16).separator(b'-');
-        text.decimal(self.run.into());
-        text
+        ExecutionIdFormat::new(self.customer).text(*self)
     }
 
     /// The id of one run of one customer.
@@ -137,6 +150,32 @@ impl ExecutionId {
             slot: slot_hash(journey, instance),
             run,
         }
+    }
+}
+
+/// Formats execution IDs, reusing the start that one customer's IDs share.
+pub struct ExecutionIdFormat {
+    customer: u64,
+    start: IdText,
+}
+
+impl ExecutionIdFormat {
+    /// A format for the customer with this hash.
+    pub fn new(customer: u64) -> ExecutionIdFormat {
+        let mut start = IdText::default();
+        start.hex(customer, 16).separator(b'-');
+        ExecutionIdFormat { customer, start }
+    }
+
+    /// The text of an ID. An adopted execution's ID has another customer's hash.
+    pub fn text(&self, id: ExecutionId) -> IdText {
+        let mut text = if id.customer == self.customer {
+            self.start
+        } else {
+            ExecutionIdFormat::new(id.customer).start
+        };
+        text.hex(id.slot, 16).separator(b'-').decimal(id.run.into());
+        text
     }
 }
 
@@ -267,5 +306,21 @@ impl Signal {
             wrong.push(("attributes", why));
         }
         if wrong.is_empty() { Ok(()) } else { Err(wrong) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn short_and_long_input_is_hashed_with_length_prefixes() {
+        for length in 0..300u16 {
+            let instance = "x".repeat(usize::from(length));
+            let mut bytes = b"\0\x04cart".to_vec();
+            bytes.extend(length.to_be_bytes());
+            bytes.extend(instance.bytes());
+            assert_eq!(slot_hash("cart", Some(instance.as_str())), xxh3_64(&bytes));
+        }
     }
 }

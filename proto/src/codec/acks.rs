@@ -1,63 +1,124 @@
 //! Encodes a stream's acknowledgements. prost measures a message again at each level of nesting, and a receipt lies three
 //! levels deep and has a part for each of its customer's journeys.
 
-use crate::v1::{Ack, ItemResult, StreamResponse, item_result};
-use prost::Message;
-use prost::encoding::{WireType, encode_key, encode_varint, encoded_len_varint, message, uint64};
+use super::Writer;
+use crate::v1::{Ack, ItemResult, Receipt, ReceiptPart, StreamResponse, item_result};
 
-/// Appends the same bytes as [`Message::encode`].
-pub(super) fn encode(StreamResponse { acks }: &StreamResponse, out: &mut Vec<u8>) {
-    let mut encoded = Vec::with_capacity(super::USUAL_BYTES);
+/// Appends the same bytes as [`prost::Message::encode`].
+pub(super) fn encode(StreamResponse { acks }: &StreamResponse, out: &mut Writer) {
     for ack in acks {
         let Ack {
-            number: 1..,
+            number,
             result:
                 Some(ItemResult {
                     result: Some(item_result::Result::Receipt(receipt)),
                 }),
         } = ack
         else {
-            message::encode(1, ack, out);
+            out.message(1, ack);
             continue;
         };
-        encoded.clear();
-        receipt.encode_raw(&mut encoded);
-        let result = with_header(encoded.len());
-        header(
-            1,
-            uint64::encoded_len(1, &ack.number) + with_header(result),
-            out,
-        );
-        uint64::encode(1, &ack.number, out);
-        header(2, result, out);
-        header(1, encoded.len(), out);
-        out.extend_from_slice(&encoded);
+        out.nested(1, |out| {
+            out.varint(1, *number);
+            out.nested(2, |out| out.nested(1, |out| write_receipt(out, receipt)));
+        });
     }
 }
 
-fn header(field: u32, length: usize, out: &mut Vec<u8>) {
-    encode_key(field, WireType::LengthDelimited, out);
-    encode_varint(length as u64, out);
+fn write_receipt(out: &mut Writer, receipt: &Receipt) {
+    let Receipt {
+        signal_id,
+        source,
+        customer,
+        decision,
+        position,
+        at,
+        occurred,
+        no_match,
+        duplicate,
+        content_differs,
+        time_ahead,
+        parts,
+        notes,
+    } = receipt;
+    out.bytes(1, signal_id.as_bytes());
+    out.bytes(2, source.as_bytes());
+    if let Some(customer) = customer {
+        out.message(3, customer);
+    }
+    out.bytes(4, decision.as_bytes());
+    if let Some(position) = position {
+        out.message(5, position);
+    }
+    out.varint(6, at.cast_unsigned());
+    out.varint(7, occurred.cast_unsigned());
+    out.varint(8, u64::from(*no_match));
+    out.varint(9, u64::from(*duplicate));
+    out.varint(10, u64::from(*content_differs));
+    out.varint(11, u64::from(*time_ahead));
+    for part in parts {
+        out.nested(12, |out| write_part(out, part));
+    }
+    for note in notes {
+        out.present_bytes(13, note.as_bytes());
+    }
 }
 
-fn with_header(length: usize) -> usize {
-    1 + encoded_len_varint(length as u64) + length
+fn write_part(out: &mut Writer, part: &ReceiptPart) {
+    let ReceiptPart {
+        execution,
+        journey,
+        instance,
+        run,
+        fate,
+    } = part;
+    out.bytes(1, execution.as_bytes());
+    out.bytes(2, journey.as_bytes());
+    out.bytes(3, instance.as_bytes());
+    out.varint(4, u64::from(*run));
+    if let Some(fate) = fate {
+        out.message(5, fate);
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::v1::{ItemError, Receipt};
+    use crate::v1::{Fate, Identifier, ItemError, Position, fate};
+    use prost::Message;
 
     #[test]
     fn acknowledgements_are_written_exactly_as_prost_writes_them() {
+        let part = ReceiptPart {
+            execution: "e".into(),
+            journey: "cart".into(),
+            instance: "a".into(),
+            run: 2,
+            fate: Some(Fate {
+                fate: Some(fate::Fate::Ended(fate::Ended {})),
+            }),
+        };
         let receipts = (0..200).map(|size| {
             item_result::Result::Receipt(Receipt {
                 source: "x".repeat(size),
-                ..Receipt::default()
+                signal_id: "s".into(),
+                customer: Some(Identifier::default()),
+                decision: "d".into(),
+                position: Some(Position { shard: 1, index: 2 }),
+                at: 9,
+                occurred: -1,
+                no_match: size == 1,
+                duplicate: size == 2,
+                content_differs: size == 3,
+                time_ahead: size == 4,
+                parts: vec![part.clone(), ReceiptPart::default()],
+                notes: vec!["a note".into(), String::new()],
             })
         });
-        let results = receipts.chain([item_result::Result::Error(ItemError::default())]);
+        let results = receipts.chain([
+            item_result::Result::Receipt(Receipt::default()),
+            item_result::Result::Error(ItemError::default()),
+        ]);
         let acks = (0..).zip(results).map(|(number, result)| Ack {
             number,
             result: Some(ItemResult {
@@ -68,9 +129,9 @@ mod tests {
             StreamResponse {
                 acks: acks.collect(),
             },
-            Vec::new(),
+            Writer::with_capacity(0),
         );
         encode(&response, &mut out);
-        assert_eq!(out, response.encode_to_vec());
+        assert_eq!(out.finish(), response.encode_to_vec());
     }
 }

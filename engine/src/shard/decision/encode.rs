@@ -9,6 +9,7 @@ use crate::convert::state::change_to;
 use crate::convert::tally::engagement_to;
 use crate::wire::Writer;
 use bytes::Bytes;
+use sojourn_journey::event::EventKind;
 use sojourn_journey::time::Time;
 use sojourn_proto::stored::{self, cause::Cause};
 
@@ -96,7 +97,13 @@ fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
     out.varint(3, u64::from(*run));
     out.varint(4, events.first().map_or(0, |first| first.number));
     for event in events {
-        out.message(5, &event_to_stored(event));
+        match &event.what {
+            // A signal can cause this event in all of its customer's executions, so it is written without a copy.
+            EventKind::Unmatched { kind } => out.nested(5, |out| {
+                out.nested(22, |out| out.bytes(1, kind.as_bytes()));
+            }),
+            _ => out.message(5, &event_to_stored(event)),
+        }
     }
     if let Some(fate) = fate {
         out.message(6, &fate_to(fate));
@@ -162,12 +169,18 @@ mod tests {
             what: Some(v1::event::What::Acted(acted)),
             ..Default::default()
         };
+        let unmatched = v1::Event {
+            what: Some(v1::event::What::Unmatched(v1::event::Unmatched {
+                r#type: "web.viewed".into(),
+            })),
+            ..Default::default()
+        };
         let part = stored::Part {
             journey: "cart".into(),
             instance: Some(String::new()),
             run: 2,
             first: 300,
-            events: vec![event; 2],
+            events: vec![event, unmatched],
             fate: Some(fate_to(&sojourn_journey::receipt::Fate::Ended)),
             at: Some(0),
             origin: Some(stored::Origin {

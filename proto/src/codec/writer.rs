@@ -4,7 +4,7 @@ use prost::Message;
 use prost::encoding::WireType;
 
 /// An encoded message that grows field by field. Each method takes the field's number first.
-pub(crate) struct Writer(Vec<u8>);
+pub struct Writer(Vec<u8>);
 
 impl Writer {
     pub fn with_capacity(bytes: usize) -> Writer {
