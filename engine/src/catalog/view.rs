@@ -15,7 +15,7 @@ use prost::Message;
 use sojourn_journey::activity::Watchers;
 use sojourn_journey::audience::Audiences;
 use sojourn_journey::compile::{Journey, Known};
-use sojourn_journey::compiled::Compiled;
+use sojourn_journey::compiled::{Compiled, Reentry};
 use sojourn_journey::draw::is_in_share;
 use sojourn_journey::endpoint;
 use sojourn_journey::expr::allowance;
@@ -89,6 +89,10 @@ pub struct WorkspaceView {
     /// The time zone and locale that the journeys were compiled with.
     formats: (String, String),
     index: TypeIndex,
+    /// Signal types in the entry rules of open versions. Unlike `index`, this covers deleted journeys and broadcasts.
+    entry_types: HashSet<String>,
+    /// The journeys that are not [plain](Catalog::is_plain).
+    special: HashSet<String>,
     /// Signal types that a rule of a live version names.
     types: HashSet<String>,
     /// The types and filters that any version watches. Executions may still be on an earlier version.
@@ -131,6 +135,23 @@ impl WorkspaceView {
     /// Whether a journey names a signal type: in a rule, with `happened`, or by asking for a fact of its object.
     pub fn names(&self, kind: &str) -> bool {
         self.types.contains(kind) || self.watchers.watches(kind) || self.index.asks_for(kind)
+    }
+
+    fn insert(&mut self, name: String, journey: Arc<JourneyView>) {
+        for compiled in journey.open_versions().flat_map(|v| &v.compiled) {
+            let types = compiled.entry.iter().flat_map(|rule| &rule.on);
+            self.entry_types.extend(types.cloned());
+        }
+        let has_parallel_runs = journey
+            .versions
+            .values()
+            .flat_map(|v| &v.compiled)
+            .any(|c| c.instance_key.is_some() || c.reentry == Reentry::Concurrent);
+        if has_parallel_runs || matches!(journey.state, JourneyState::Held | JourneyState::Dropped)
+        {
+            self.special.insert(name.clone());
+        }
+        self.journeys.insert(name, journey);
     }
 
     fn add(&mut self, compiled: &Compiled) {
@@ -258,7 +279,7 @@ impl View {
                 Arc::make_mut(&mut to.watchers).add(compiled);
                 to.index.measured.extend(compiled.measured().cloned());
             }
-            to.journeys.insert(name.clone(), built);
+            to.insert(name.clone(), built);
         }
         broadcasts::add(&mut view, state, old);
         audiences::add(&mut view, state, old);
@@ -544,6 +565,14 @@ impl Catalog for WorkspaceView {
         self.journeys
             .get(journey)
             .map_or(JourneyState::Active, |j| j.state)
+    }
+
+    fn may_start(&self, kind: &str) -> bool {
+        self.entry_types.contains(kind)
+    }
+
+    fn is_plain(&self, journey: &str) -> bool {
+        !self.special.contains(journey)
     }
 
     fn pause(&self, journey: &str) -> Pause {

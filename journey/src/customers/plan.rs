@@ -180,8 +180,16 @@ pub fn plan_capped(
         parts: Vec::new(),
         touched: Vec::new(),
     };
-    for (journey, runs) in &runs::by_journey(&customer.runs, &listening) {
-        planning.journey(&customer, journey, runs);
+    let journeys = runs::by_journey(&customer.runs, &listening);
+    planning.parts.reserve(journeys.len());
+    let is_routine = !notice::is_internal(&signal.kind) && !catalog.may_start(&signal.kind);
+    for (journey, runs) in &journeys {
+        match runs.as_slice() {
+            [run] if is_routine && run.instance.is_none() && catalog.is_plain(journey) => {
+                planning.only_run(run)
+            }
+            _ => planning.journey(&customer, journey, runs),
+        }
     }
     if changes
         && !signal.history
@@ -283,6 +291,28 @@ impl Planning<'_> {
         if !concerned {
             self.ended(runs, &instance);
         }
+    }
+
+    /// Plans a signal that starts nothing for the only run of a [plain](Catalog::is_plain) journey. The result is that of
+    /// [`Self::journey`], without looking up any definition.
+    fn only_run(&mut self, run: &Run) {
+        let journey = run.journey.clone();
+        let part = if run.is_active() {
+            self.meets_hold |= self.catalog.holds_timers(&journey);
+            PlanPart::Existing {
+                journey,
+                instance: None,
+                run: run.run,
+                version: run.version,
+            }
+        } else {
+            PlanPart::Ended {
+                journey,
+                instance: None,
+                run: run.run,
+            }
+        };
+        self.parts.push(part);
     }
 
     /// Tells the runs that have just completed about the change, which may be the value that their last message lacked.

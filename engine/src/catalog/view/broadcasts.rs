@@ -30,7 +30,7 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
                 Arc::new(journey_view(&name, &generated(broadcast), before, named))
             }
         };
-        to.journeys.insert(name, journey);
+        to.insert(name, journey);
         to.broadcasts
             .insert(broadcast.name.clone(), broadcast.clone());
     }

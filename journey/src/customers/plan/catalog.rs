@@ -29,6 +29,17 @@ pub trait Catalog {
     /// Whether the journey takes signals and entries.
     fn state(&self, journey: &str) -> JourneyState;
 
+    /// Whether an entry rule may name this signal type, even in a deleted journey. `true` is always safe.
+    fn may_start(&self, _kind: &str) -> bool {
+        true
+    }
+
+    /// Whether the journey is neither held nor dropped, and none of its versions has an instance key or concurrent runs.
+    /// `false` is always safe.
+    fn is_plain(&self, _journey: &str) -> bool {
+        false
+    }
+
     /// How the journey treats entries during and after a deactivation.
     fn pause(&self, _journey: &str) -> Pause {
         Pause::default()
