@@ -26,6 +26,7 @@ use sojourn_journey::identifier::slot_hash;
 use sojourn_journey::signal::Signal;
 use sojourn_journey::tally::Tally;
 use sojourn_journey::tally::hourly::Occurrence;
+use sojourn_journey::turn::InOrder;
 use sojourn_proto::stored::{self, cause::Cause};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -259,6 +260,7 @@ fn change_customer<'a>(
         let occurrence = Occurrence::of_engagement(engagement, decision.at);
         notes.occurrences.push(occurrence);
     }
+    let (mut in_state, mut in_outcome) = (InOrder::default(), InOrder::default());
     for part in decision.parts.iter().filter(|p| !p.events.is_empty()) {
         let is_quarantined = to
             .quarantined
@@ -270,7 +272,7 @@ fn change_customer<'a>(
         let is_it = |e: &Arc<Execution>| {
             e.run == part.run && e.journey == part.journey && e.instance == part.instance
         };
-        let place = to.executions.iter().position(is_it);
+        let place = in_state.position(&to.executions, is_it);
         let before = place.map(|i| &to.executions[i]);
         let is_unmatched = matches!(part.events.as_slice(), [only] if matches!(only.what, EventKind::Unmatched { .. }));
         if !is_unmatched {
@@ -295,7 +297,8 @@ fn change_customer<'a>(
             Cause::Release(_) => before.and_then(|e| e.waiting.first().cloned()),
             _ => None,
         };
-        let decided = outcome.and_then(|o| o.executions.iter().find(|e| is_it(e)));
+        let decided =
+            outcome.and_then(|o| o.executions.get(in_outcome.position(&o.executions, is_it)?));
         let after = match decided {
             Some(after) => Ok(Some(after.clone())),
             None => {

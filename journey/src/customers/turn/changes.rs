@@ -110,9 +110,10 @@ impl Changes {
 
     /// Updates a customer's list of unsettled executions with their new states.
     pub fn update(unsettled: &mut Vec<Arc<Execution>>, changed: &[Arc<Execution>]) {
+        let mut search = InOrder::default();
         for after in changed {
             let same = |e: &Arc<Execution>| e.is_run(&after.journey, &after.instance, after.run);
-            match (unsettled.iter().position(same), after.is_unsettled()) {
+            match (search.position(unsettled, same), after.is_unsettled()) {
                 (Some(index), true) => unsettled[index] = after.clone(),
                 (Some(index), false) => drop(unsettled.remove(index)),
                 (None, true) => unsettled.push(after.clone()),
@@ -180,5 +181,27 @@ impl DecisionPart {
         for event in self.events.iter().filter(|event| Customer::heeds(event)) {
             Arc::make_mut(customer).note(&self.journey, self.instance.as_deref(), self.run, event);
         }
+    }
+}
+
+/// Finds a turn's executions in a list. They usually come in the list's order, so the place after the last match is tried first.
+#[derive(Default)]
+pub struct InOrder {
+    next: usize,
+}
+
+impl InOrder {
+    /// The index of the one execution that matches.
+    pub fn position(
+        &mut self,
+        all: &[Arc<Execution>],
+        matches: impl Fn(&Arc<Execution>) -> bool,
+    ) -> Option<usize> {
+        let index = match all.get(self.next) {
+            Some(next) if matches(next) => self.next,
+            _ => all.iter().position(matches)?,
+        };
+        self.next = index + 1;
+        Some(index)
     }
 }
