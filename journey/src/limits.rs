@@ -13,13 +13,13 @@ pub const HISTORY_VISITS: u32 = 5_000;
 /// Missed rounds of a repeat that a history import counts towards `at_most` between two signals.
 pub const HISTORY_ROUNDS: u32 = 10_000;
 
-/// Signals that may wait while an execution is held.
+/// The most signals that may wait while an execution is held.
 pub const WAITING_SIGNALS: usize = 1_000;
 
-/// Bytes of signals that may wait while an execution is held, as [`crate::signal::Signal::size`] counts them.
+/// The most bytes of signals that may wait while an execution is held, as [`crate::signal::Signal::size`] counts them.
 pub const WAITING_BYTES: usize = 256 * 1024;
 
-/// Bytes of one fact's value, as [`crate::value::Value::size`] counts them.
+/// The most bytes in one fact's value, as [`crate::value::Value::size`] counts them.
 pub const FACT_BYTES: usize = 4 * 1024;
 
 /// The maximum nesting of a fact, variable, kept value or attribute. Stored protobufs are decoded with a limit of 100 levels,
@@ -27,8 +27,7 @@ pub const FACT_BYTES: usize = 4 * 1024;
 /// JSON, and is limited by [`crate::value::MAX_JSON_DEPTH`] instead.
 pub const VALUE_DEPTH: usize = 16;
 
-/// Bytes of all facts, variables and kept values of one execution, names included, as
-/// [`crate::value::Value::size`] counts them.
+/// The most bytes in all facts, variables and kept values of one execution, names included, as [`crate::value::Value::size`] counts them.
 pub const STATE_BYTES: usize = 64 * 1024;
 
 /// The most pending actions per execution.
@@ -43,7 +42,7 @@ pub const FAILED_ACTIONS: usize = 64;
 /// The total bytes in the bodies of an execution's failed actions. Enforced like [`FAILED_ACTIONS`].
 pub const FAILED_BYTES: usize = 256 * 1024;
 
-/// How long after an action could not be rendered the arrival of its missing value still sends it.
+/// An action that failed to render is retried automatically if its missing value arrives within this time.
 pub const LATE_VALUE: Span = Span::from_seconds(3_600);
 
 /// How long a message waits for an earlier one that is itself waiting for a webhook or record update.
@@ -62,13 +61,13 @@ pub const TOPICS: usize = 50;
 /// Goals and conversions that a customer's record remembers per journey and instance. Beyond this, the oldest are forgotten.
 pub const MILESTONES: usize = 8;
 
-/// Bytes of one rendered body of an action.
+/// The maximum size of an action's rendered body.
 pub const ACTION_BYTES: usize = 64 * 1024;
 
-/// Attributes of one customer.
+/// The most attributes per customer.
 pub const ATTRIBUTES: usize = 64;
 
-/// Bytes of all attributes of one customer, names included.
+/// The most bytes in all attributes of one customer, names included.
 pub const ATTRIBUTE_BYTES: usize = 8 * 1024;
 
 /// How far back a journey may count facts that came before its entry.
@@ -77,7 +76,7 @@ pub const LOOKBACK: Span = Span::from_seconds(86_400);
 /// The most facts kept per customer for `lookback`. Beyond this, the oldest are dropped.
 pub const EARLY_FACTS: usize = 64;
 
-/// The total bytes of those facts, including names. Enforced like [`EARLY_FACTS`].
+/// The maximum total size of the facts kept for `lookback`, including names. Enforced like [`EARLY_FACTS`].
 pub const EARLY_BYTES: usize = 8 * 1024;
 
 /// Opens and clicks that a customer's record remembers, so that each email is counted once. Beyond this, the oldest are
@@ -99,31 +98,31 @@ pub const NOTICE_REENTRY: Span = Span::from_seconds(86_400);
 /// The most identifiers per customer.
 pub const CUSTOMER_IDENTIFIERS: usize = 64;
 
-/// Values that a workspace's identity settings may ignore.
+/// The most values that a workspace's identity settings may ignore.
 pub const IGNORED_IDENTIFIERS: usize = 1_000;
 
-/// Identifiers that one signal may carry.
+/// The most identifiers that one signal may carry.
 pub const SIGNAL_IDENTIFIERS: usize = 16;
 
-/// Bytes of the name of an identifier.
+/// The maximum length of the name of an identifier.
 pub const IDENTIFIER_NAME_BYTES: usize = 64;
 
-/// Bytes of the value of an identifier, after normalising.
+/// The maximum length of the value of an identifier, after normalising.
 pub const IDENTIFIER_VALUE_BYTES: usize = 256;
 
-/// Bytes of a signal's id.
+/// The maximum length of a signal's id.
 pub const SIGNAL_ID_BYTES: usize = 128;
 
-/// Bytes of a signal's type or source.
+/// The maximum length of a signal's type or source.
 pub const SIGNAL_TYPE_BYTES: usize = 128;
 
-/// Bytes of a signal's data.
+/// The maximum size of a signal's data.
 pub const SIGNAL_DATA_BYTES: usize = 256 * 1024;
 
-/// Bytes of an instance key.
+/// The maximum length of an instance key.
 pub const INSTANCE_KEY_BYTES: usize = 256;
 
-/// Active executions of one customer.
+/// The most active executions per customer.
 pub const ACTIVE_EXECUTIONS: usize = 100;
 
 /// The most runs in a customer's record. Beyond this, the earliest to end is dropped. Active runs are never dropped; see

@@ -32,7 +32,7 @@ pub struct Links {
     pub conflicts: Vec<Conflict>,
     /// Identifiers that were unlinked from this customer, oldest first. Only a manual merge links them again.
     pub separated: Vec<Identifier>,
-    /// The newest value of each name that arrived beside a stronger identifier.
+    /// For each identifier name, the newest value that arrived in a signal together with a higher-ranked identifier.
     pub latest: BTreeMap<String, Latest>,
 }
 
@@ -41,7 +41,7 @@ pub struct Links {
 pub struct Link {
     /// The key of the record that was merged.
     pub identifier: Identifier,
-    /// The key of the record that it was merged into, which may have been merged since.
+    /// The key of the record that `identifier` was merged into, which may have been merged since.
     pub into: Identifier,
     /// The merged record's revision. Together with `identifier`, it identifies the merge.
     pub revision: u64,
@@ -54,18 +54,18 @@ pub struct Link {
 /// The reason that two identifiers were linked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LinkCause {
-    /// A signal carried both.
+    /// A signal carried both identifiers.
     Signal {
-        /// The application that sent it.
+        /// The application that sent the signal.
         source: String,
         /// The signal's ID.
         id: String,
         /// The signal's type.
         kind: String,
     },
-    /// Someone linked or merged them manually.
+    /// An operator linked the identifiers or merged their customers.
     Manual(By),
-    /// A signal had carried both before linking was turned on.
+    /// A signal had carried both identifiers before linking was turned on.
     Backfill,
 }
 
@@ -74,7 +74,7 @@ pub enum LinkCause {
 pub struct Conflict {
     /// The identifier that would have connected two customers.
     pub identifier: Identifier,
-    /// The key of the customer who keeps it.
+    /// The key of the customer who keeps the identifier.
     pub owner: Identifier,
     /// Why the customers were not merged.
     pub reason: String,
@@ -86,10 +86,9 @@ pub struct Conflict {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Latest {
     pub value: String,
-    /// The event time of the latest signal that carried it.
+    /// The event time of the latest signal that carried the value.
     pub occurred: Time,
-    /// The event time since which the customer has had it, so that repeating it does not undo a later edit. `None` below
-    /// feature level 9.
+    /// The event time since which the customer has had the value, so that repeating it does not undo a later edit. `None` below feature level 9.
     pub since: Option<Time>,
 }
 

@@ -39,7 +39,6 @@ pub struct Problem {
     pub message: String,
     /// How to fix the problem.
     pub help: Option<String>,
-    /// Whether it blocks publishing.
     pub severity: Severity,
     pub code: Option<Code>,
 }

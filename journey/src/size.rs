@@ -82,7 +82,7 @@ impl Execution {
 }
 
 impl Failed {
-    /// The bytes of its body, or of the signal that is kept for rendering it.
+    /// The bytes of the failed action's body, or of the signal that is kept for rendering it.
     pub(crate) fn size(&self) -> usize {
         let signal = self.unrendered.as_ref().and_then(|u| u.signal.as_ref());
         self.action.body.len() + signal.map_or(0, Signal::size)

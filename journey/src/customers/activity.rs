@@ -15,25 +15,26 @@ use crate::signal::Signal;
 use crate::time::{Span, Time};
 use std::collections::BTreeMap;
 
-/// The number of batch marks that a record keeps. Replicas must agree on this number, so it must not change.
+/// How many batch marks a record keeps; a mark shows that a batch has been applied to the customer. Replicas must agree on this
+/// number, so it must not change.
 pub const BATCH_MARKS: usize = 32;
-/// The position of the batch's number in a mark.
+/// Shifting a mark right by this many bits gives its batch number.
 pub const MARK_SHIFT: u32 = 36;
-/// How many filtered times a record keeps. Replicas must agree on this number too.
+/// The maximum size of [`Activity::filtered`]. Replicas must agree on this number, so it must not change.
 pub const FILTERED_TIMES: usize = 128;
 
 /// Something that is computed from a customer's earlier signals, in any order.
 pub trait Collector {
-    /// The types that it needs, each with the event time from which it also needs their data.
+    /// The signal types that the collector needs, each with the event time from which it also needs the signals' data.
     fn wanted(&self) -> BTreeMap<String, Time>;
 
-    /// Whether it needs the signals of the records that were merged into this customer.
+    /// Whether the collector needs the signals of the records that were merged into this customer.
     fn needs_merged(&self, customer: &Customer) -> bool;
 
     /// Adds a signal. `signal` may be omitted unless its data is wanted.
     fn add(&mut self, kind: &str, time: Time, signal: Option<&Signal>);
 
-    /// Adds the first or last of a type's signals that have expired. Nothing is known of those in between.
+    /// Adds the first or last expired signal of a type. The times of the other expired signals are no longer known.
     fn add_expired(&mut self, kind: &str, time: Time) {
         self.add(kind, time, None);
     }
@@ -144,7 +145,7 @@ impl Activity {
         }
     }
 
-    /// Adds another customer's activity. The result is complete only for watchers that both were complete for.
+    /// Adds a merged customer's activity. If the two were summarised for different watchers, marks the result for refilling from history.
     pub(crate) fn absorb(&mut self, other: &Activity) {
         let agree = self.watchers == other.watchers || other.signals.is_empty();
         let watchers = if agree { self.watchers } else { 0 };

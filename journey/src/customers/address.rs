@@ -16,10 +16,10 @@ use std::collections::BTreeMap;
 /// The names that are addresses even if the workspace does not link them.
 pub const ADDRESSES: [&str; 2] = ["email", "phone"];
 
-/// The time of a key, and of an identifier whose arrival was not recorded.
+/// The time given to the customer key, and to identifiers with no recorded arrival, so that any other address counts as newer.
 const OLDEST: Time = Time(i64::MIN);
 
-/// The time of an address that only fills a gap.
+/// The time given to an address that is only to be used if the customer has no dated address.
 pub const UNDATED: Time = Time(0);
 
 impl Signal {
@@ -57,7 +57,7 @@ impl Customer {
     }
 
     /// The changes to [`crate::linking::Links::latest`] for a signal. An identifier sets the customer's address only if it
-    /// arrives beside a stronger one, or if the signal dates it.
+    /// arrives with a higher-ranked identifier, or if the signal has an `address_time`.
     pub fn newest_identifiers(
         &self,
         identity: Option<&Settings>,
@@ -93,7 +93,7 @@ impl Customer {
         changes
     }
 
-    /// The entry of a name after one of its values has arrived.
+    /// The new entry in `links.latest` after a signal has supplied this identifier.
     fn after_arrival(&self, identifier: &Identifier, occurred: Time) -> Latest {
         let arrived = |since| Latest {
             value: identifier.value.clone(),
@@ -130,7 +130,7 @@ impl Customer {
         at: Time,
     ) {
         let Identifier { name, value } = &from.key;
-        // The old key stays older than an edit that had replaced it, although it is linked only now.
+        // If an edit had replaced the address in the absorbed customer's key, linking that key now must not make it current again.
         if from.address(name).is_some_and(|edited| edited != *value) {
             self.links.latest.entry(name.clone()).or_insert(Latest {
                 value: value.clone(),

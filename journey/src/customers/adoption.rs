@@ -53,7 +53,8 @@ impl Merge<'_> {
         Moment { level, ..moment }
     }
 
-    /// Whether the changes of membership go unannounced. `occurred` is the time of the signal that causes the merge.
+    /// Whether journeys get no notice of the audience changes that the merge causes. `occurred` is the event time of the signal
+    /// behind the merge.
     pub fn is_quiet(&self, occurred: Option<Time>) -> bool {
         !matches!(&self.link.cause, LinkCause::Signal { kind, .. } if kind != IMPORTED)
             || self.history.is_some()
@@ -77,7 +78,7 @@ pub struct Adoption {
     into: Activity,
     /// The activity of the customer whose key is given up.
     from: Activity,
-    /// The runs of that customer.
+    /// The executions taken over from the customer whose key is given up.
     adopted: Vec<ExecutionId>,
     /// The type of the signal that causes the merge, if one does.
     cause: Option<String>,
@@ -92,7 +93,7 @@ pub struct Superseded {
     pub ends: ExecutionId,
     /// The run that continues, if any.
     pub continues: Option<ExecutionId>,
-    /// Whether it lost to that run. Otherwise, an ending on the other side ends it.
+    /// True if the run lost to `continues`; false if it ends because the other customer has already finished the journey.
     pub is_rival: bool,
 }
 
@@ -244,7 +245,7 @@ pub fn adopt(
             past.settled = contest.settled();
         }
         into.make_latest(merge.workspace, latest, past);
-        // A number that no listed run has must still never be used again.
+        // Reserve the numbers of runs that the record no longer lists, so that they are never reused.
         if into.last_run(slot).map_or(0, |run| run.run) < highest {
             reserved = reserved.max(highest);
         }

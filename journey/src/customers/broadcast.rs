@@ -26,7 +26,7 @@ pub const SENDING_STAGE: &str = "sent";
 pub use crate::reason::TOO_LATE;
 /// Why a member is skipped by a broadcast that goes to each address once.
 pub const SHARED_ADDRESS: &str = "shares an address with another member";
-/// Why such a broadcast skips a member whose address it has not compared with the others.
+/// The reason for skipping a member whose address was not checked for duplicates, in a broadcast that goes to each address once.
 pub const CHANGED_RECIPIENT: &str = "merged or changed after the recipients were selected";
 /// How late an email may be.
 pub const LATE_AFTER: Span = Span::from_seconds(24 * 3_600);
@@ -96,15 +96,14 @@ pub fn journey_text(
 /// Why a member gets no email, as far as their record shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exclusion {
-    /// They are in an audience that the broadcast excludes.
+    /// The member is in an audience that the broadcast excludes.
     Excluded,
-    /// They have no email address.
     NoAddress,
-    /// They have opted out of all messages.
+    /// The member has opted out of all messages.
     Unsubscribed,
-    /// Their address came from a public form, and they have not confirmed it.
+    /// The member's address came from a public form, and they have not confirmed it.
     Unconfirmed,
-    /// Their local time has passed.
+    /// The send time has already passed in the member's time zone.
     TimePassed,
 }
 
@@ -120,7 +119,7 @@ impl Exclusion {
         }
     }
 
-    /// The explanation. Batches count their results by it.
+    /// The reason as text, by which batches group their results.
     pub fn reason(self) -> &'static str {
         match self {
             Exclusion::Excluded => "in an excluded audience",
@@ -135,9 +134,9 @@ impl Exclusion {
 /// When a broadcast's emails are due.
 #[derive(Clone, Debug)]
 pub struct Schedule {
-    /// When the list is made.
+    /// When the recipients are selected.
     pub starts_at: Time,
-    /// A time of day for each customer's own zone, and the zone of those who have none.
+    /// The send time in each customer's own zone, and the default zone for customers without one.
     local: Option<(DateTime, TimeZone)>,
 }
 
@@ -205,7 +204,7 @@ impl Schedule {
         due.unwrap_or(self.starts_at)
     }
 
-    /// Why a member whose turn comes at `now` is left out. The check before sending decides about the others.
+    /// Why a member is left out when enrolled at `now`. Members who pass are checked again just before sending.
     pub fn exclusion(&self, customer: &Customer, now: Time) -> Option<Exclusion> {
         let has_passed = |due: Time| due < self.starts_at || due.plus(ENTRY_GRACE) < now;
         if !customer.address(EMAIL).is_some_and(|to| to.contains('@')) {

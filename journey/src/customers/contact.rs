@@ -73,7 +73,7 @@ pub struct ContactPolicy {
     pub country: Option<String>,
     /// How often customers may be contacted.
     pub caps: Vec<Cap>,
-    /// When they may not.
+    /// The hours in which customers may not be contacted.
     pub quiet: Vec<Quiet>,
     /// The kinds of message that customers can leave separately.
     pub topics: Option<Vec<topic::Topic>>,
@@ -91,7 +91,7 @@ pub struct Cap {
     pub within: Span,
     /// Whether a message over the cap waits for it to clear, instead of being skipped.
     pub postpone: Option<bool>,
-    /// How long such a message may wait; by default [`limits::POSTPONED_FOR`].
+    /// How long a postponed message may wait; by default [`limits::POSTPONED_FOR`].
     #[serde(default, deserialize_with = "optional_span")]
     pub max_delay: Option<Span>,
 }
@@ -107,7 +107,7 @@ impl Cap {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Quiet {
-    /// The channels that wait.
+    /// The channels that the quiet hours apply to.
     #[serde(deserialize_with = "names")]
     pub of: Vec<String>,
     /// The local start time.

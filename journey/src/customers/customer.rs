@@ -63,20 +63,20 @@ pub struct Run {
     pub journey: String,
     /// The instance key, where the journey has one.
     pub instance: Option<String>,
-    /// 1, 2, 3 …
+    /// The run number, from 1.
     pub run: u32,
-    /// Where it began, if it was adopted in a merge.
+    /// The run's original customer key and number, if a merge moved it to this record.
     pub origin: Option<Box<Origin>>,
     /// The version that this run is on.
     pub version: u32,
     pub status: Status,
-    /// The outcome, once it has ended with one.
+    /// The outcome, once the run has ended with one.
     pub outcome: Option<String>,
-    /// When it started (`at`).
+    /// When the run started (processing time, not event time).
     pub started: Time,
-    /// When it ended (`at`).
+    /// When the run ended (processing time, not event time); `None` while it is in progress.
     pub ended: Option<Time>,
-    /// How it ended, and what the runs before it achieved. A merge needs both.
+    /// How the run ended, and the goals that it and earlier runs reached. Used when customers are merged.
     pub past: Past,
 }
 
@@ -108,7 +108,7 @@ pub struct CustomerChange {
 }
 
 impl CustomerChange {
-    /// Whether it leaves the record as it is.
+    /// Whether the change leaves the record as it is.
     pub fn is_empty(&self) -> bool {
         self.identifiers.is_empty() && self.latest.is_empty() && !self.is_remembered()
     }

@@ -145,7 +145,7 @@ impl DateRule {
         if fields(&self.date).all(|name| customer.field(name).is_none()) {
             return None;
         }
-        // The compiler refuses `now` in these expressions.
+        // Any time will do, because the compiler refuses `now` in these expressions.
         let scope = Scope::of_customer(customer, Time(0));
         let zone = match &self.zone {
             Some(Zone::Fixed(_, zone)) => Some(zone.clone()),
@@ -203,18 +203,18 @@ pub(crate) struct Calendar<'r> {
 
 /// One occurrence of a date, such as this year's birthday.
 pub(crate) struct Occurrence {
-    /// When it starts the journey.
+    /// When the occurrence starts the journey.
     pub(crate) due: Time,
-    /// Its local time as if that were UTC, which identifies it in any zone. Set if the rule reads the customer's zone.
+    /// The occurrence's local time as if that were UTC, which identifies it in any zone. Set if the rule reads the customer's zone.
     pub(crate) local: Option<Time>,
-    /// Its day, without the offset.
+    /// The day of the occurrence, before the rule's offset is applied.
     day: Date,
     /// The years or months since the stored date.
     count: i64,
 }
 
 impl Occurrence {
-    /// Its day as midnight in UTC. Records keep this, because it does not change with the rule's offset, time or zone.
+    /// The occurrence's day as midnight in UTC. Records keep this, because it does not change with the rule's offset, time or zone.
     pub(crate) fn mark(&self) -> Time {
         let since_epoch = self.day.duration_since(civil::date(1970, 1, 1));
         Time(Span::from_seconds(since_epoch.as_secs()).0)

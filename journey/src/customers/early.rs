@@ -17,7 +17,7 @@ pub struct EarlyFact {
     pub instance: Option<String>,
     /// The instance's latest run when the fact arrived. The fact counts only for the run after that one.
     pub after: u32,
-    /// Its path, as [`FactPath`] writes it.
+    /// The fact's path, as [`FactPath`] writes it.
     pub path: String,
     pub value: Value,
     /// The event time of the signal that set it.

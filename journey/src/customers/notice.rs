@@ -30,12 +30,12 @@ impl Compiled {
         self.entry.iter().any(|rule| rule.date.is_some())
     }
 
-    /// Every audience that it names in `joins`, `leaves` or `in_audience`.
+    /// Every audience that the journey names in `joins`, `leaves` or `in_audience`.
     pub fn audiences(&self) -> BTreeSet<&str> {
         self.audiences.iter().map(String::as_str).collect()
     }
 
-    /// Whether its executions need a notice: an exit rule or a transition names it.
+    /// Whether running executions need this notice, because an exit rule or a transition names it.
     pub(crate) fn awaits_notice(&self, signal_type: &str) -> bool {
         let is_in = |kinds: &[String]| kinds.iter().any(|kind| kind == signal_type);
         let mut transitions = self.stages.iter().flat_map(|stage| &stage.transitions);

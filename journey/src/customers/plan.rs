@@ -36,7 +36,7 @@ pub(crate) const DROPS_SIGNALS: &str = "the journey is deactivated and drops sig
 pub(crate) const REFUSES_ENTRIES: &str =
     "the journey is held: entries are refused, not queued; use `--mode pause` to let them wait";
 
-/// Tells whether all places are taken under a cap of the named journey.
+/// Tells whether an entry cap of the named journey has been reached.
 pub type IsFull<'a> = &'a dyn Fn(&str, &EntryCap) -> bool;
 
 /// The executions that a signal affects, and its changes to the customer record.
@@ -47,7 +47,7 @@ pub struct Plan {
     /// Executions that do not receive the signal, but may read the customer values that it changes. Each gets
     /// [`crate::decide::Input::Customer`], and joins the decision only if that produces events.
     pub touched: Vec<Touched>,
-    /// Whether a journey that it may reach or enter is held or paused, or has its timers held.
+    /// Whether a journey that the signal may reach or enter is held or paused, or has its timers held.
     pub meets_hold: bool,
     /// The changes to the customer record.
     pub change: CustomerChange,
@@ -66,7 +66,7 @@ pub enum PlanPart {
         journey: String,
         instance: Option<String>,
         run: u32,
-        /// The version it is on.
+        /// The version that the execution is on.
         version: u32,
     },
     /// The signal starts an execution.
@@ -80,7 +80,7 @@ pub enum PlanPart {
         stage: usize,
         /// The cap of the entry rule. The caller must take a place under it before starting the execution.
         cap: Option<EntryCap>,
-        /// The rule's `per_day` for today. The caller must take a place under it too, before the one under `cap`.
+        /// The rule's `per_day` cap for today. The caller must reserve a place under this cap first, and then under `cap`.
         daily: Option<EntryCap>,
     },
     /// The signal matches, but is not allowed to start or reach an execution.
@@ -89,7 +89,7 @@ pub enum PlanPart {
         instance: Option<String>,
         reason: String,
     },
-    /// The customer has only an ended execution there.
+    /// The customer has only an ended execution in this journey.
     Ended {
         journey: String,
         instance: Option<String>,
@@ -139,7 +139,8 @@ pub fn plan_capped(
     let seen = catalog.watchers().observe(signal, time, level);
     change.activity = seen.without(&customer.activity);
     if signal.kind == IMPORTED && customer.attributes.is_empty() && customer.runs.is_empty() {
-        // Later imports renew the attributes' times, so nothing else would show since when the customer has been known.
+        // Record the time of the import. Later imports overwrite the attributes' times, so nothing else would show when the
+        // customer was first known.
         change.activity.record(IMPORTED, Occurrences::at(time));
     }
     if Feature::SignUps.is_available_at(level) {
@@ -207,7 +208,7 @@ pub fn plan_capped(
     }
 }
 
-/// The plan for one journey, given a signal that the record has already taken.
+/// Plans a signal for one journey only. The signal must already have been applied to the customer record.
 pub(crate) fn plan_journey(
     catalog: &dyn Catalog,
     customer: &Customer,

@@ -63,7 +63,7 @@ enum Purpose {
     Notice(Box<(Signal, Outcome)>),
     /// A signal that has waited for a paused journey.
     Waited(Box<Signal>),
-    /// The exits of a customer who has left an audience quietly.
+    /// The exits of a customer who has left an audience without a notice.
     Departure,
     Enrolment,
     Command,

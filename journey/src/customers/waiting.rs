@@ -23,7 +23,7 @@ const GAP: &str = "customer.signal_lost";
 pub struct Pause {
     /// Whether the journey is held, and its entries wait instead of being refused.
     pub entries_wait: bool,
-    /// The position of its last change of state.
+    /// The catalog position of the journey's last change of state.
     pub position: u64,
     /// Entries that began to wait before this position are discarded.
     pub discarded: u64,
@@ -34,11 +34,11 @@ pub struct Pause {
 pub struct Waiting {
     pub journey: String,
     pub signal: Signal,
-    /// If it may start a run, the [`Pause::position`] at its arrival.
+    /// If the signal may start a run, the [`Pause::position`] at its arrival.
     pub entry: Option<u64>,
-    /// The hashes of the runs that have received it, or whose entry came after it.
+    /// The hashes of the runs that have received the signal, or whose entry came after it.
     pub received: Vec<u64>,
-    /// When it arrived.
+    /// When the signal arrived.
     pub at: Time,
 }
 
@@ -60,12 +60,12 @@ impl Execution {
 }
 
 impl Waiting {
-    /// Its event time.
+    /// The signal's event time, or else its arrival time.
     pub(crate) fn occurred(&self) -> Time {
         self.signal.time.unwrap_or(self.at)
     }
 
-    /// Whether a run has yet to receive it, provided that it is for that instance.
+    /// Whether a run has yet to receive the signal. The caller checks that the instance matches.
     pub(crate) fn is_new_to(&self, run: &Execution) -> bool {
         !run.is_ended()
             && !self.is_gap()
@@ -93,11 +93,11 @@ pub struct Taken {
     pub journey: String,
     /// The signal that was passed on.
     pub index: u32,
-    /// The runs that received it.
+    /// The hashes of the runs that received the signal.
     pub received: Vec<u64>,
-    /// The run that it started, which needs neither it nor earlier signals.
+    /// The run that the signal started, which must not receive this signal or earlier ones from the queue.
     pub started: Option<u64>,
-    /// Whether it has had its chance to start a run.
+    /// Whether the signal has had its chance to start a run.
     pub spends_entry: bool,
     /// The signals that no run needs any more.
     pub removed: Vec<u32>,

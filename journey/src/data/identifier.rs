@@ -132,7 +132,7 @@ pub struct ExecutionId {
 }
 
 impl ExecutionId {
-    /// Its text, without the cost of a formatter.
+    /// The ID as text, without the cost of a formatter.
     pub fn text(&self) -> IdText {
         ExecutionIdFormat::new(self.customer).text(*self)
     }

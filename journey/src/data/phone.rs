@@ -4,9 +4,9 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use unicode_normalization::UnicodeNormalization as _;
 
-/// The digits of an international number, including its calling code (E.164).
+/// The valid lengths of an international number, including its calling code (E.164).
 const INTERNATIONAL_DIGITS: RangeInclusive<usize> = 7..=15;
-/// The digits of any other number, which may start with a prefix such as `011`.
+/// The valid lengths of a number as dialled, which may start with a prefix such as `011`.
 const DIALLED_DIGITS: RangeInclusive<usize> = 7..=18;
 /// A longer text is not one phone number.
 const TEXT_BYTES: usize = 256;
@@ -136,7 +136,7 @@ fn is_punctuation(c: char) -> bool {
     is_invisible(c) || "-.()/\u{2212}".contains(c) || ('\u{2010}'..='\u{2015}').contains(&c)
 }
 
-/// Numbers copied from an address book often carry direction marks.
+/// Whether a character is whitespace or invisible, like the direction marks in numbers copied from an address book.
 fn is_invisible(c: char) -> bool {
     c.is_whitespace()
         || matches!(c, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')

@@ -23,7 +23,7 @@ pub const NOT_RECORDED: &str = "the signal was not recorded, because its custome
 pub const OWNER_ERASED: &str = "it belonged to a customer who has been erased";
 /// The text of [`Reason::TimeCorrected`] for a whole record.
 pub const TIME_REPAIR: &str = "time repair";
-/// The text of [`Reason::TimeCorrected`] for only its consent.
+/// The text of [`Reason::TimeCorrected`] when only the time of a customer's consent is corrected.
 pub const BACKDATED_CONSENT: &str = "consent was dated in the future";
 
 /// The meaning of a stored reason.

@@ -19,7 +19,7 @@ pub struct Identifier {
 pub struct Signal {
     /// Chosen once by the sender; 1 to 128 bytes.
     pub id: String,
-    /// The application that sent it.
+    /// The application that sent the signal.
     pub source: String,
     /// The signal type, such as `Books.Invoice.updated`. The API calls this `type`.
     pub kind: String,
@@ -27,15 +27,15 @@ pub struct Signal {
     pub time: Option<Time>,
     /// The customer's identifiers. The first is the customer key.
     pub identifiers: Vec<Identifier>,
-    /// The data it carries: a JSON object.
+    /// The signal's payload, a JSON object.
     pub data: BTreeMap<String, Value>,
     /// Attributes to merge into the customer record.
     pub attributes: BTreeMap<String, Value>,
-    /// Whether it is imported history, which is decided as of its own time and causes no actions.
+    /// Whether the signal is imported history, which is decided as of its own time and causes no actions.
     pub history: bool,
-    /// Its trace context, which is passed on to the actions that it causes.
+    /// The signal's trace context, which is passed on to the actions that it causes.
     pub trace: Option<TraceParent>,
-    /// When its addresses were the customer's current ones, if the sender says so.
+    /// When the signal's email address and phone number were known to be current, if the sender says so.
     pub address_time: Option<Time>,
 }
 

@@ -11,17 +11,13 @@ mod json;
 pub enum Value {
     /// JSON's null.
     Null,
-    /// A boolean.
     Bool(bool),
     /// An integer. Parsing rejects integers that do not fit in 64 bits.
     Int(i64),
-    /// Any other number; finite.
+    /// A finite floating-point number.
     Double(f64),
-    /// Text.
     String(String),
-    /// Bytes.
     Bytes(Vec<u8>),
-    /// A list.
     List(Vec<Value>),
     /// A map with text keys.
     Map(BTreeMap<String, Value>),

@@ -61,7 +61,7 @@ pub enum Input<'a> {
     Customer,
     /// A timer came due. Stale and early ones change nothing.
     Timer {
-        /// The visit that it belongs to; 0 for the execution's own.
+        /// The visit that the timer belongs to; 0 for a timer of the whole execution.
         visit: u32,
         place: &'a str,
         round: u32,
@@ -90,7 +90,7 @@ pub enum AttemptResult {
     },
     /// The action succeeded with a result that the journey can read.
     Completed {
-        /// Who did it.
+        /// Who completed the action.
         detail: String,
         /// At most [`crate::limits::FACT_BYTES`].
         result: Value,
@@ -107,7 +107,7 @@ pub enum AttemptResult {
         /// When the next attempt is due.
         next: Time,
     },
-    /// A frequency cap has set it aside. As with `Deferred`, the attempt is not counted.
+    /// A frequency cap has postponed the message. As with `Deferred`, the attempt is not counted.
     Postponed {
         reason: String,
         /// When the next attempt is due.
@@ -136,7 +136,6 @@ pub struct Command {
 pub enum CommandKind {
     /// Moves to a stage, running the `leave` and `enter` actions.
     Override {
-        /// The stage.
         to: String,
         /// Whether the actions of the transition that leads there run too.
         run_actions: bool,
@@ -365,7 +364,7 @@ pub fn decide_and_evolve(
         Input::Command(command) => deciding.command(command)?,
         Input::Release => deciding.release(),
     }
-    // The missing value may be a result, or may have arrived during a hold.
+    // Unrendered actions may render now: the value they lacked may be an action's result, or may have arrived during a hold.
     let supplies = |event: &Event| {
         matches!(
             event.what,
@@ -404,7 +403,7 @@ pub(crate) struct DecisionBuilder<'a> {
     /// See [`Moment::waited`].
     waited: bool,
     quiet_exit: Option<Box<departed::QuietExit>>,
-    /// An entry, or an operator's move or retry, happens even if the customer has left an audience.
+    /// Set for an entry and for an operator's move or retry, which go ahead even if the customer has left an audience.
     ignores_departures: bool,
     /// The trace context that new actions get.
     trace: Option<TraceParent>,

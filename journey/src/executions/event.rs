@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 pub struct Event {
     /// 0, 1, 2 … within the execution, without gaps.
     pub number: u64,
-    /// The owner's clock when it was decided.
+    /// The processing time, by the shard owner's clock.
     pub at: Time,
     /// The event time, which is never later than `at`.
     pub occurred: Time,
@@ -34,7 +34,7 @@ pub enum EventKind {
         customer: Identifier,
         instance: Option<String>,
         run: u32,
-        /// The stage that it started in.
+        /// The stage that the execution started in.
         stage: String,
     },
     /// A fact was set.
@@ -87,7 +87,7 @@ pub enum EventKind {
     },
     /// A timer was removed without firing, because its reminder has no round left for the new date.
     TimerCancelled {
-        /// The visit it belonged to.
+        /// The visit that the timer belonged to.
         visit: u32,
         place: String,
         round: u32,
@@ -96,7 +96,7 @@ pub enum EventKind {
     TimerArmed(Timer),
     /// A timer fired and was removed.
     TimerFired {
-        /// The visit it belonged to; 0 for the execution's own.
+        /// The visit that the timer belonged to; 0 for a timer of the whole execution.
         visit: u32,
         place: String,
         round: u32,
@@ -112,7 +112,7 @@ pub enum EventKind {
         error: String,
         /// When the next attempt is due.
         next: Time,
-        /// Whether a frequency cap postponed it.
+        /// Whether a frequency cap postponed the action.
         postponed: bool,
     },
     /// A pending action succeeded, failed or was skipped.
@@ -142,10 +142,10 @@ pub enum EventKind {
         /// The split's name.
         split: String,
         group: String,
-        /// The version that assigned it.
+        /// The version that assigned the group.
         version: u32,
     },
-    /// The execution took over from one that a merge ended.
+    /// The execution took over from another execution that a merge ended.
     Inherited(Box<Inherited>),
     /// Timestamps that a wrong clock left in the future were moved back to this event's time. Corrected timers follow.
     TimeRepaired {
@@ -156,9 +156,9 @@ pub enum EventKind {
     Unrendered {
         /// The action, without a recipient or body.
         action: Action,
-        /// Why it could not be rendered.
+        /// Why the action could not be rendered.
         error: String,
-        /// What rendering it again needs.
+        /// The data needed to render the action again.
         context: Box<Unrendered>,
     },
     /// A stage deadline passed: the flag is set until the visit ends.
@@ -177,12 +177,12 @@ pub enum EventKind {
     },
     /// An incident is over.
     IncidentCleared {
-        /// The number of its event.
+        /// The number of the event that raised the incident.
         incident: u64,
-        /// Set if it was cleared manually, rather than because its cause went away.
+        /// Set if the incident was cleared manually, rather than because its cause went away.
         by: Option<By>,
     },
-    /// A failed action gets a new series of attempts. One that was never rendered is replaced by the action that follows.
+    /// A failed action gets a new series of attempts. An action that was never rendered is replaced by the action that follows.
     Retried {
         /// The number of the event that created the action.
         action: u64,
@@ -220,7 +220,7 @@ pub enum EventKind {
     SignalTaken,
     /// A due timer waits for the hold to end.
     TimerWaits {
-        /// The visit it belonged to; 0 for the execution's own.
+        /// The visit that the timer belongs to; 0 for a timer of the whole execution.
         visit: u32,
         place: String,
         round: u32,
@@ -228,12 +228,12 @@ pub enum EventKind {
     /// The execution ended.
     Ended {
         status: Status,
-        /// The stage that it was in.
+        /// The stage that the execution was in.
         stage: String,
         outcome: Option<String>,
         /// Set if an operator ended the execution.
         by: Option<By>,
-        /// Whether a timer ended it before it converted or reached its goal; `None` below feature level 9.
+        /// Whether a timer ended the execution before it converted or reached its goal; `None` below feature level 9.
         lapsed: Option<bool>,
     },
 }
@@ -243,7 +243,7 @@ pub enum EventKind {
 pub struct Inherited {
     /// The customer key and run under which the other execution began.
     pub from: Origin,
-    /// Its assignments, which are added to [`crate::execution::Execution::experiments`].
+    /// The other execution's assignments, which are added to [`crate::execution::Execution::experiments`].
     pub experiments: Vec<Assigned>,
     /// Entries that replace those of [`crate::execution::Execution::patterns`]. Each ends the wait at its place.
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
@@ -307,7 +307,7 @@ impl Cause {
 /// A rendered action, which can be performed without the journey's definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Action {
-    /// Its place in the journey: `stage/offered/enter/0`.
+    /// The action's place in the journey: `stage/offered/enter/0`.
     pub place: String,
     pub kind: ActionKind,
     /// The recipient, such as a webhook's endpoint; empty if the kind has none.
@@ -316,15 +316,15 @@ pub struct Action {
     pub body: Vec<u8>,
     /// The `await` name, under which the outcome becomes the fact `action.<name>.status`.
     pub awaited: Option<String>,
-    /// Part of its idempotency key. A restored execution uses event numbers again, and this tells its actions from the
-    /// different ones that had those numbers before. `None` for actions decided below feature level 8.
+    /// Part of the idempotency key. A restored execution reuses event numbers, and this distinguishes its new actions from
+    /// earlier actions with the same numbers. `None` below feature level 8.
     pub fingerprint: Option<u64>,
-    /// The trace context of the signal that caused it. `None` below feature level 9.
+    /// The trace context of the signal that caused the action. `None` below feature level 9.
     pub trace: Option<Box<TraceParent>>,
 }
 
 impl Action {
-    /// The keys and values of its body; empty unless the body is a JSON object.
+    /// The keys and values of the action's body; empty unless the body is a JSON object.
     pub fn fields(&self) -> BTreeMap<String, Value> {
         match Value::from_json(&self.body) {
             Ok(Value::Map(fields)) => fields,
@@ -344,7 +344,7 @@ pub enum ActionOutcome {
     Failed { error: String },
     /// The action was not attempted.
     Skipped {
-        /// Why (`not connected`).
+        /// The reason, such as `not connected`.
         reason: String,
     },
 }

@@ -325,7 +325,7 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::SignalWaits(signal) => {
             let mut signal = (**signal).clone();
-            // A signal keeps its event time while it waits. Only one inherited in a merge is older than the event.
+            // A signal keeps its event time while it waits. That time is earlier than this event's only for a signal inherited in a merge.
             let time = signal.time.unwrap_or(event.occurred);
             signal.time = Some(time.min(event.occurred));
             state.waiting.push(signal);
@@ -356,7 +356,7 @@ fn is(timer: &Timer, visit: u32, place: &str, round: u32) -> bool {
     timer.visit == visit && timer.round == round && timer.place == place
 }
 
-/// One place has one armed timer at most; arming again replaces it.
+/// Arms a timer, replacing any timer of the same visit and place.
 fn arm(state: &mut Execution, timer: &Timer) {
     state
         .timers

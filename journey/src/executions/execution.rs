@@ -20,15 +20,15 @@ pub use crate::notes::VARIABLE_SINCE;
 pub enum Status {
     #[default]
     Active,
-    /// An operator has put it on hold.
+    /// An operator has put the execution on hold.
     Held,
-    /// It reached an end stage.
+    /// The execution reached an end stage.
     Completed,
-    /// An exit rule ended it.
+    /// Ended by an exit rule.
     Exited,
-    /// The journey's deadline ended it.
+    /// Ended by the journey's deadline.
     Expired,
-    /// An operator ended it.
+    /// Ended by an operator or a merge.
     Stopped,
 }
 
@@ -43,23 +43,21 @@ impl Status {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Execution {
     pub journey: String,
-    /// The version it is on.
+    /// The journey version that the execution is on.
     pub version: u32,
     /// The customer key.
     pub customer: Identifier,
     pub instance: Option<String>,
     /// The run's number at its current customer.
     pub run: u32,
-    /// Where it began, if it was adopted in a merge.
+    /// The execution's original customer key and run number, if a merge moved it to another customer.
     pub origin: Option<Box<Origin>>,
     /// The number of the next event.
     pub next: u64,
     pub status: Status,
-    /// The outcome, once ended with one.
+    /// The outcome, if the execution has ended with one.
     pub outcome: Option<String>,
-    /// When it started.
     pub started: Stamp,
-    /// When it ended.
     pub ended: Option<Stamp>,
     /// The current (or last) visit.
     pub visit: Visit,
@@ -100,9 +98,9 @@ pub struct Execution {
 /// When something was processed, and when it occurred.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Stamp {
-    /// The owner's clock.
+    /// The processing time, by the shard owner's clock.
     pub at: Time,
-    /// The signal's own time.
+    /// The event time.
     pub occurred: Time,
 }
 
@@ -112,7 +110,6 @@ pub struct Visit {
     /// 1, 2, 3 … within the execution.
     pub number: u32,
     pub stage: String,
-    /// When it began.
     pub began: Stamp,
 }
 
@@ -120,12 +117,12 @@ pub struct Visit {
 pub const ROUND: &str = "round";
 
 impl Execution {
-    /// Whether it is this run of a customer's journey.
+    /// Whether the execution has this journey, instance key and run number.
     pub fn is_run(&self, journey: &str, instance: &Option<String>, run: u32) -> bool {
         self.run == run && self.journey == journey && self.instance == *instance
     }
 
-    /// Whether it can still move, or has pending or failed actions. A server keeps only such executions in memory.
+    /// Whether the execution can still move, or has pending or failed actions. A server keeps only such executions in memory.
     pub fn is_unsettled(&self) -> bool {
         !self.is_ended() || !self.owed.is_empty() || !self.failed.is_empty()
     }
@@ -204,12 +201,12 @@ pub enum TimerKind {
 /// An armed timer. Its identity is (visit, place, round).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timer {
-    /// The visit it belongs to; 0 for the execution's own. A timer of another visit is stale.
+    /// The visit that the timer belongs to; 0 for a timer of the whole execution. A timer of an earlier visit is stale.
     pub visit: u32,
     pub kind: TimerKind,
-    /// Its place in the journey.
+    /// The timer's place in the journey.
     pub place: String,
-    /// When it is due, by the owner's clock.
+    /// When the timer is due, by the owner's clock.
     pub due: Time,
     /// 1, 2, 3 … for repeats; the position in `by` for reminders; 1 otherwise.
     pub round: u32,
@@ -217,8 +214,8 @@ pub struct Timer {
     pub waits: bool,
     /// The number of queued signals that must be released before this timer; 0 unless `waits`.
     pub behind: u32,
-    /// Set if imported history armed it and it was already overdue: the past time at which it fires, without actions.
-    /// The scheduler never fires such a timer; see [`crate::owed::next_replay`].
+    /// Set if imported history armed the timer and it was already overdue: the past time at which it fires, without actions. The
+    /// scheduler never fires such a timer; see [`crate::owed::next_replay`].
     pub replay_at: Option<Time>,
 }
 
@@ -239,11 +236,11 @@ pub struct Owed {
     /// When an action for an endpoint was decided, which orders changes to one record across executions. `None` for other
     /// kinds, after a manual retry, and below feature level 8.
     pub decided: Option<Time>,
-    /// When a frequency cap first postponed it.
+    /// When a frequency cap first postponed the action.
     pub postponed: Option<Time>,
     /// The assignee, if the action is a task.
     pub claimed: Option<String>,
-    /// Where it was created, if the execution has been migrated since.
+    /// The version and visit in which the action was created, if the execution has been migrated since.
     pub carried: Option<Box<Carried>>,
 }
 
@@ -252,18 +249,18 @@ pub struct Owed {
 pub struct Unrendered {
     /// The visit in which the action was due.
     pub visit: u32,
-    /// The signal that caused it, if its texts read that.
+    /// The signal that caused the action, if the action's templates read `signal`.
     pub signal: Option<Signal>,
-    /// The round of its repeat or reminder.
+    /// The round of the action's repeat or reminder.
     pub round: Option<u32>,
-    /// Whether it failed only because a value had not arrived.
+    /// Whether rendering failed only because a value had not arrived.
     pub lacks_value: bool,
 }
 
 /// An action that has failed and will not be retried automatically.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Failed {
-    /// The number of the event that created it, by which commands refer to it.
+    /// The number of the event that created the action. Commands identify the action by this number.
     pub number: u64,
     /// The event number in its idempotency key. Equals `number` unless a manual retry asked for a new key.
     pub key: u64,
@@ -272,9 +269,9 @@ pub struct Failed {
     pub attempts: u32,
     /// The last attempt's error.
     pub error: String,
-    /// When it failed (`at`).
+    /// When the action failed (processing time).
     pub at: Time,
-    /// Where it was created, if the execution has been migrated since.
+    /// The version and visit in which the action was created, if the execution has been migrated since.
     pub carried: Option<Box<Carried>>,
     /// Set if the action could not be rendered, so that a retry must render it first.
     pub unrendered: Option<Box<Unrendered>>,
@@ -283,7 +280,7 @@ pub struct Failed {
 /// A problem that needs a person's attention. It causes no move.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Incident {
-    /// The number of its event.
+    /// The number of the event that raised the incident.
     pub number: u64,
     pub place: String,
     pub message: String,

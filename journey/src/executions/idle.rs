@@ -6,7 +6,7 @@ use crate::time::Time;
 use crate::wait::Wait;
 
 impl Transition {
-    /// The signal types and the period of its trigger, if that is `idle`.
+    /// The signal types and period of the transition's `idle` trigger, if it has one.
     pub(crate) fn idle(&self) -> Option<(&[String], &Wait)> {
         match &self.trigger {
             Trigger::Idle { kinds, period } => Some((kinds, period)),
@@ -14,7 +14,7 @@ impl Transition {
         }
     }
 
-    /// Whether it has an `idle` trigger that names this signal type.
+    /// Whether the transition has an `idle` trigger that names this signal type.
     pub(crate) fn is_restarted_by(&self, kind: &str) -> bool {
         self.idle()
             .is_some_and(|(kinds, _)| kinds.iter().any(|named| named == kind))
@@ -34,7 +34,7 @@ pub(crate) fn since(state: &Execution, place: &str) -> Time {
     state.last_activity(place).unwrap_or(state.visit.began.at)
 }
 
-/// When a trigger's period ended, if imported history has yet to replay that.
+/// The due time of a trigger's timer, if imported history left the timer overdue and it has yet to be replayed.
 pub(crate) fn overdue_since(state: &Execution, way: &Transition) -> Option<Time> {
     let timer = state.timers.iter().find(|timer| timer.place == way.place)?;
     timer.replay_at.and(Some(timer.due))

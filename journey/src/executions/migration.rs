@@ -27,7 +27,7 @@ use std::collections::BTreeMap;
 /// A request to move executions from one version to another.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Migration {
-    /// The version that they are on.
+    /// The version that the executions are on.
     pub from: u32,
     /// The version to move to.
     pub to: u32,
@@ -42,7 +42,6 @@ pub struct Migration {
 /// A migration, with both of its versions.
 #[derive(Clone, Copy, Debug)]
 pub struct Versions<'a> {
-    /// The request.
     pub migration: &'a Migration,
     /// The version that the execution is on.
     pub old: &'a Compiled,
@@ -61,7 +60,7 @@ pub struct Migrated {
     pub from_stage: String,
     /// The stage in the new version. The visit continues.
     pub stage: String,
-    /// Who asked for it, and why.
+    /// Who requested the migration, and why.
     pub by: By,
     /// Replaces [`Execution::timers`].
     pub timers: Vec<Timer>,
@@ -73,7 +72,7 @@ pub struct Migrated {
     pub overdue: bool,
     /// Replaces [`Execution::stalled`].
     pub stalled: bool,
-    /// The new names of the stages that were renamed. Empty below feature level 9, like the next two.
+    /// The new names of the stages that were renamed. Empty below feature level 9, like `repeats` and `actions`.
     pub stages: BTreeMap<String, String>,
     /// The new place of each repeat that has a pending action, by its previous place.
     pub repeats: BTreeMap<String, String>,
@@ -104,7 +103,7 @@ pub struct MovedNote {
 impl Migration {
     /// Whether the migration applies to an execution: it is running on the old version, and its customer is in the share.
     pub fn selects(&self, workspace: &str, execution: &Execution) -> bool {
-        // The key that the execution started with, so that a merge does not change the draw.
+        // Use the key that the execution started with, so that a merge does not change the draw.
         let origin = execution.origin.as_deref();
         let (key, _) = Origin::or(origin, &execution.customer, execution.run);
         !execution.is_ended()

@@ -26,13 +26,14 @@ pub enum NoteKey<'a> {
     Progress(&'a str),
     /// The number of the newest action with an `await` name.
     NewestAction(&'a str),
-    /// The number of a visit, and the stage before it. The number reveals a note that another version has not kept up.
+    /// The number of a visit, and the stage before it. The number shows whether the note is stale, since not every journey version updates it.
     PreviousStage,
     /// Whether imported history has changed the customer since the execution last tried its conditions.
     Wake,
     /// The arrival times of the waiting signals whose senders gave no time.
     Untimed,
-    /// The first event of a timer that led to a stage which a waiting signal was about to end. The note follows its last event.
+    /// Marks actions that a delayed timer created for a stage which a queued signal was about to end. The value is the first
+    /// event's number, and the note follows the last event.
     Answered,
 }
 
@@ -210,7 +211,7 @@ impl Execution {
         Progress::decode(&self.note(NoteKey::Progress(place))?.value)
     }
 
-    /// The number of the event that recorded that progress.
+    /// The number of the event that recorded the progress at `place`.
     pub(crate) fn progress_event(&self, place: &str) -> Option<u64> {
         Some(self.note(NoteKey::Progress(place))?.position)
     }
@@ -223,7 +224,7 @@ impl Execution {
         Some(time.min(note.occurred))
     }
 
-    /// Gives `to` the progress at `from`, or none.
+    /// Copies the progress at `from` to `to`, or clears `to` if there is none.
     pub(crate) fn copy_progress(&mut self, from: Option<&str>, to: &str) {
         match from.and_then(|from| self.note(NoteKey::Progress(from)).cloned()) {
             Some(note) => self.facts.insert(NoteKey::Progress(to).path(), note),

@@ -113,7 +113,7 @@ fn is_behind(before: &Owed, owed: &Owed, place: Place<'_>) -> bool {
         return false;
     }
     let distance = owed.number.saturating_sub(before.number) as usize;
-    // Most are from other decisions, which their numbers show.
+    // Compare event numbers first: that rules out most actions, which come from other decisions, without parsing their places.
     let latest = place.action().and_then(|own| own.checked_sub(distance));
     latest.is_some_and(|latest| {
         let other = Place::parse(&before.action.place);

@@ -26,9 +26,9 @@ pub enum Fate {
         /// The stages passed through by automatic moves on the way, in order.
         via: Vec<String>,
     },
-    /// An exit rule ended it.
+    /// An exit rule ended the execution.
     Exited {
-        /// The stage that it was in.
+        /// The stage that the execution was in.
         stage: String,
         /// The outcome of the rule.
         outcome: Option<String>,

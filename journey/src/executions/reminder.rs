@@ -17,9 +17,9 @@ use jiff::tz::TimeZone;
 /// One entry of a stage's `remind`.
 #[derive(Debug)]
 pub struct Reminder {
-    /// `stage/registered/remind/0`.
+    /// The reminder's place, such as `stage/registered/remind/0`.
     pub place: String,
-    /// Gives the date.
+    /// The expression for the date that the rounds count back from.
     pub before: Expression,
     /// How long before the date each round is due, in the author's order.
     pub leads: Vec<Lead>,
@@ -82,7 +82,7 @@ impl Lead {
 }
 
 impl Reminder {
-    /// The expressions that decide when it is due.
+    /// The expressions that decide when the reminder is due.
     pub fn timing(&self) -> impl Iterator<Item = &Expression> {
         let zone = match &self.zone {
             Some(Zone::Computed(zone)) => Some(&**zone),
@@ -91,7 +91,7 @@ impl Reminder {
         std::iter::once(&self.before).chain(zone)
     }
 
-    /// Describes when it is due: `1d, 1h before vars.starts in Europe/Amsterdam`.
+    /// Describes when the reminder is due: `1d, 1h before vars.starts in Europe/Amsterdam`.
     pub fn describe(&self) -> String {
         let leads: Vec<&str> = self.leads.iter().map(|l| l.source.as_str()).collect();
         let zone = match &self.zone {
@@ -102,7 +102,7 @@ impl Reminder {
         format!("{} before {}{zone}", leads.join(", "), self.before.source)
     }
 
-    /// Computes its rounds. A date that is null or blank counts as unknown, so clearing it cancels them.
+    /// Computes the reminder's rounds. A date that is null or blank counts as unknown, so clearing it cancels them.
     pub(crate) fn schedule(&self, base: &Base, scope: &Scope<'_>) -> Result<Schedule, Miss> {
         let zone = self.time_zone(base, scope)?;
         let value = self.before.eval_in(&zone, base, scope)?;

@@ -22,7 +22,7 @@ pub struct Split {
 /// An amount, or a number of signals, per customer since their assignment. Only reports evaluate it.
 #[derive(Clone, Debug)]
 pub struct Metric {
-    /// Its name, which is unique within the split.
+    /// The metric's name, which is unique within the split.
     pub title: String,
     /// The signal types that count.
     pub on: Vec<String>,
@@ -39,15 +39,15 @@ pub struct Metric {
 /// One group of a split.
 #[derive(Debug)]
 pub struct Group {
-    /// `stage/choose/split/0`.
+    /// The group's place, such as `stage/choose/split/0`.
     pub place: String,
     /// The group's name.
     pub name: String,
-    /// Its share of new customers, in hundredths of a percent.
+    /// The group's share of new customers, in hundredths of a percent.
     pub share: u32,
-    /// The number of the stage that it leads to.
+    /// The number of the stage that the group leads to.
     pub to: usize,
-    /// Whether it is the holdout.
+    /// Whether this is the holdout (control) group.
     pub holdout: bool,
 }
 
@@ -102,7 +102,7 @@ impl Compiled {
         self.stages.iter().filter_map(|stage| stage.split.as_ref())
     }
 
-    /// The signal types that the metrics of its splits count.
+    /// The signal types that the metrics of the journey's splits count.
     pub fn measured(&self) -> impl Iterator<Item = &String> {
         let metrics = self.splits().flat_map(|split| &split.metrics);
         metrics.flat_map(|metric| &metric.on)
@@ -127,7 +127,7 @@ pub struct Assigned {
     pub counted: bool,
     /// What counts as a success. `None` below feature level 9, where the run's own goal does.
     pub target: Option<Target>,
-    /// Whether its success has been counted.
+    /// Whether this assignment's success has been counted.
     pub credited: bool,
 }
 
@@ -157,7 +157,7 @@ impl Assigned {
         self.target.as_ref().filter(|_| !self.credited)
     }
 
-    /// The event that counts its success.
+    /// The event that counts this assignment as a success.
     pub(crate) fn credit(&self) -> EventKind {
         EventKind::Credited {
             split: self.split.clone(),
@@ -178,9 +178,9 @@ impl Target {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Assignment {
     pub group: String,
-    /// The version that assigned it.
+    /// The version that assigned the group.
     pub version: u32,
-    /// When it was assigned.
+    /// When the group was assigned.
     pub at: Time,
     /// Whether the experiment has counted the customer.
     pub counted: bool,
@@ -232,7 +232,7 @@ impl Customer {
         known.counted |= assigned.counted;
     }
 
-    /// Takes the assignments of a customer who is merged into this one. Where both have one, the earlier one stays.
+    /// Takes the assignments of a customer who is merged into this one. If both have passed the same split, the earlier assignment is kept.
     pub(crate) fn absorb_assignments(&mut self, other: &Customer) {
         for (key, theirs) in &other.assignments {
             // The other record's own merges were counted when they happened.

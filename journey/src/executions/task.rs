@@ -69,13 +69,13 @@ impl<'a> Task<'a> {
         })
     }
 
-    /// The results that it accepts; empty if it accepts any.
+    /// The results that the task accepts; empty if it accepts any.
     pub fn outcomes(&self) -> &[Value] {
         outcomes_of(self.keys.get(OUTCOMES))
     }
 
-    /// The result that the journey receives for the one that a person gave. Letter case and surrounding spaces are
-    /// corrected to those of the task's outcomes or, if it has none, of the text that the journey compares the result with.
+    /// Normalises the result that a person entered. Letter case and surrounding spaces are corrected to those of the task's
+    /// outcomes or, if it has none, of the text that the journey compares the result with.
     pub(crate) fn resolve(&self, compiled: &Compiled, given: &Value) -> Result<Value, Refusal> {
         let outcomes = self.outcomes();
         if outcomes.is_empty() {

@@ -26,11 +26,11 @@ mod words;
 pub struct Explanation {
     pub stage: String,
     pub status: Status,
-    /// The outcome, once ended with one.
+    /// The outcome, if the execution has ended with one.
     pub outcome: Option<String>,
     /// The event time at which this visit began.
     pub since: Time,
-    /// When that was decided (`at`); deadlines count from here.
+    /// The processing time at which this visit began. Deadlines count from here.
     pub decided: Time,
     /// The number of this visit.
     pub visit: u32,
@@ -57,24 +57,24 @@ pub struct Explanation {
 /// The state of a transition or an exit rule.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Way {
-    /// Its place in the journey.
+    /// The rule's place in the journey.
     pub place: String,
     /// The target stage or, for an exit rule, the outcome if it has one.
     pub to: String,
-    /// Whether it only acts. `to` is then the current stage.
+    /// Whether the transition runs actions without moving. `to` is then the current stage.
     pub stays: bool,
     pub waits_for: Vec<Waiting>,
-    /// The parts of its `when`, each with whether it holds now.
+    /// The parts of the `when` condition, each with whether it holds now.
     pub parts: Vec<ConditionPart>,
-    /// When its timer fires, if it has one.
+    /// When the transition's timer fires, if it has one.
     pub opens_at: Option<Time>,
     /// The paths that `when` reads but that have no value yet, as written.
     pub missing: Vec<String>,
     /// The missing values that arrived before the execution started.
     pub too_early: Vec<String>,
-    /// Whether its `within` has passed in this visit.
+    /// Whether the trigger's `within` has passed in this visit.
     pub is_closed: bool,
-    /// Whether it acts once per visit, and has done so.
+    /// Whether the transition acts once per visit, and has done so.
     pub is_done: bool,
     /// A readable description.
     pub text: String,
@@ -113,12 +113,11 @@ pub enum Waiting {
 /// A timer that belongs to no transition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Deadline {
-    /// Its place in the journey.
+    /// The timer's place in the journey.
     pub place: String,
     pub kind: TimerKind,
-    /// When it is due.
     pub due: Time,
-    /// The stage that it moves to, if it moves.
+    /// The stage that the deadline moves the customer to, if any.
     pub to: Option<String>,
     /// A readable description.
     pub text: String,

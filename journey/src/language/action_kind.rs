@@ -184,7 +184,7 @@ impl ActionKind {
         }
     }
 
-    /// Whether it can be a message to the customer. A webhook or call is one if the contact policy names its channel.
+    /// Whether the action can be a message to the customer. A webhook or call is one if the contact policy names its channel.
     pub fn can_be_message(self) -> bool {
         match self {
             ActionKind::Email | ActionKind::Webhook | ActionKind::Call => true,

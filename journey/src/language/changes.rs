@@ -29,7 +29,6 @@ pub struct Change {
 /// The changes to a stage of either version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StageChange {
-    /// Its name.
     pub stage: String,
     pub title: String,
     /// `None` if the stage is unchanged.

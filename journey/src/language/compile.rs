@@ -75,7 +75,7 @@ pub struct Known {
     pub identity: Option<crate::linking::Settings>,
     /// The signal types and fields received so far; `None` if the check is offline.
     pub seen: Option<crate::seen::Seen>,
-    /// The present; `None` if dates are not checked.
+    /// The current time; `None` if dates are not checked.
     pub now: Option<crate::time::Time>,
     /// The syntax of the journey's texts. A published version keeps the one that it was published with.
     pub syntax: Syntax,

@@ -22,7 +22,7 @@ pub struct Compiled {
     pub name: String,
     /// The workspace whose name goes into draws: `default`, unless set with [`Compiled::in_workspace`].
     pub workspace: String,
-    /// Its title, or its name.
+    /// The journey's title, which defaults to its name.
     pub title: String,
     pub description: String,
     /// Stages in the author's order. Executions start in the first, unless their entry rule names another.
@@ -63,14 +63,14 @@ pub struct Compiled {
     /// Whether `customer` is read by a wait, a variable, or a condition or exit rule that needs no signal. If not, changes to
     /// the customer record skip this journey's executions.
     pub wakes_on_customer: bool,
-    /// Whether it was compiled without Liquid but has tags, which it sends as they are written.
+    /// Whether the journey was compiled without Liquid but has tags, which it sends as they are written.
     pub has_literal_tags: bool,
-    /// The settings shared by all its expressions.
+    /// The settings shared by all the journey's expressions.
     pub base: crate::expr::Base,
 }
 
 impl Compiled {
-    /// The objects whose facts it asks for, such as `Books.Invoice`.
+    /// The objects whose facts the journey reads, such as `Books.Invoice`.
     pub fn fact_objects(&self) -> impl Iterator<Item = String> {
         let paths = self.facts.paths.iter();
         paths.flat_map(|path| (1..path.0.len()).map(|end| path.0[..end].join(".")))
@@ -135,7 +135,7 @@ impl Compiled {
 }
 
 impl Stage {
-    /// The groups of its split; none if it is not a split stage.
+    /// The groups of the stage's split; none if it is not a split stage.
     pub fn groups(&self) -> &[Group] {
         self.split.as_ref().map_or(&[], |split| &split.groups)
     }
@@ -169,12 +169,12 @@ impl Stage {
 #[derive(Debug)]
 pub struct Stage {
     pub name: String,
-    /// Its title, or its name.
+    /// The stage's title, which defaults to its name.
     pub title: String,
     pub description: String,
-    /// The application that it belongs to, or an empty string.
+    /// The application that the stage belongs to, or an empty string.
     pub application: String,
-    /// The outcome, when it is an end.
+    /// The outcome, if this is an end stage.
     pub end: Option<String>,
     pub enter: Vec<Action>,
     pub leave: Vec<Action>,
@@ -187,16 +187,15 @@ pub struct Stage {
     pub deadlines: Vec<Deadline>,
     /// The transitions, in order of precedence.
     pub transitions: Vec<Transition>,
-    /// Its split, if it is a split stage.
     pub split: Option<Split>,
 }
 
 /// A reaction to a trigger: a move, actions, or both.
 #[derive(Debug)]
 pub struct Transition {
-    /// `stage/offered/transition/2`.
+    /// The transition's place, such as `stage/offered/transition/2`.
     pub place: String,
-    /// The number of the next stage; `None` if it acts and stays.
+    /// The number of the next stage; `None` if the transition only runs actions.
     pub to: Option<usize>,
     pub trigger: Trigger,
     /// A condition on each of the trigger's signals.
@@ -206,16 +205,16 @@ pub struct Transition {
     /// Values to keep, by name.
     pub keep: Vec<(String, Expression)>,
     pub actions: Vec<Action>,
-    /// Whether it is the fallback for the stage's conditions. Its trigger is then [`Trigger::Condition`], without `when`.
+    /// Whether the transition is the fallback for the stage's conditions. Its trigger is then [`Trigger::Condition`], without `when`.
     pub otherwise: bool,
-    /// Whether it has `if_past: skip`.
+    /// Whether the transition has `if_past: skip`.
     pub skips_past: bool,
-    /// The `zone` and `weekdays` of its `at`.
+    /// The `zone` and `weekdays` of an `at` trigger.
     pub(crate) date_options: Option<DateOptions>,
 }
 
 impl Transition {
-    /// Whether its wait is not armed, because `due` has passed.
+    /// Whether `if_past: skip` keeps the timer from being armed, because `due` has passed.
     pub(crate) fn skips(&self, due: Time, now: Time) -> bool {
         self.skips_past && due < now
     }
@@ -267,7 +266,7 @@ pub enum Trigger {
 }
 
 impl Trigger {
-    /// Whether a timer fires it.
+    /// Whether a timer fires the trigger.
     pub fn is_timed(&self) -> bool {
         matches!(
             self,
@@ -291,9 +290,9 @@ impl Trigger {
 
 #[derive(Debug)]
 pub struct CompiledEntry {
-    /// `entry/0`.
+    /// The rule's place, such as `entry/0`.
     pub place: String,
-    /// Any of these types.
+    /// The signal types that trigger the rule.
     pub on: Vec<String>,
     /// A condition on the signal.
     pub where_: Option<Expression>,
@@ -303,13 +302,13 @@ pub struct CompiledEntry {
     pub stage: usize,
     /// The first moment at which the rule is open.
     pub from: Option<EntryDate>,
-    /// The first moment at which it is closed again.
+    /// The first moment at which the rule is closed again.
     pub until: Option<EntryDate>,
-    /// The limit on its entries.
+    /// The rule's limit on total entries (`at_most`).
     pub cap: Option<EntryCap>,
-    /// The limit on its entries in a day. [`Compiled::daily_cap`] gives that of a particular day.
+    /// The rule's limit on entries per day. [`Compiled::daily_cap`] gives the cap for a particular day.
     pub per_day: Option<EntryCap>,
-    /// Its schedule, if it has `date`. `on` then has the schedule's signal type.
+    /// The rule's schedule, if it has `date`. `on` then has the schedule's signal type.
     pub date: Option<Arc<DateRule>>,
 }
 
@@ -319,12 +318,12 @@ impl CompiledEntry {
         self.from.is_some() || self.until.is_some() || self.is_capped()
     }
 
-    /// Whether it has `at_most` or `per_day`.
+    /// Whether the rule has `at_most` or `per_day`.
     pub fn is_capped(&self) -> bool {
         self.cap.is_some() || self.per_day.is_some()
     }
 
-    /// Describes what triggers it.
+    /// Describes what triggers the rule.
     pub fn trigger(&self) -> String {
         match &self.date {
             Some(date) => date.describe(),
@@ -348,7 +347,6 @@ impl CompiledEntry {
 /// The start or end of the period in which an entry rule is open.
 #[derive(Debug)]
 pub struct EntryDate {
-    /// The moment.
     pub time: Time,
     /// The date or time as it was written.
     pub source: String,
@@ -357,7 +355,7 @@ pub struct EntryDate {
 /// A limit on the entries through one rule, for all customers and versions together.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EntryCap {
-    /// The number of places.
+    /// The maximum number of entries.
     pub at_most: u32,
     /// Identifies the rule within its journey, across versions.
     pub counter: String,
@@ -365,7 +363,7 @@ pub struct EntryCap {
 
 #[derive(Debug)]
 pub struct Exit {
-    /// `exit/0`.
+    /// The rule's place, such as `exit/0`.
     pub place: String,
     /// Any of these signal types. If empty, the rule is evaluated on entry and whenever a fact, a variable or the customer
     /// changes.
@@ -377,7 +375,6 @@ pub struct Exit {
     pub outcome: Option<String>,
 }
 
-/// The goal.
 #[derive(Debug)]
 pub struct Goal {
     /// The number of the stage that is the goal.
@@ -389,9 +386,9 @@ pub struct Goal {
 /// A stage or journey deadline.
 #[derive(Debug)]
 pub struct Deadline {
-    /// `stage/offered/deadline/0` or `deadline/0`.
+    /// The deadline's place, such as `stage/offered/deadline/0` or `deadline/0`.
     pub place: String,
-    /// From the start of the visit (or execution).
+    /// The time allowed, counted from the start of the visit or, for a journey deadline, the execution.
     pub after: Wait,
     /// The actions to run when the deadline passes.
     pub escalate: Vec<Action>,
@@ -402,7 +399,7 @@ pub struct Deadline {
 /// A repeated action.
 #[derive(Debug)]
 pub struct Repeat {
-    /// `stage/offered/repeat/0`.
+    /// The repeat's place, such as `stage/offered/repeat/0`.
     pub place: String,
     pub every: Wait,
     /// The maximum number of rounds.
@@ -415,7 +412,7 @@ pub struct Repeat {
 /// An action before it is rendered.
 #[derive(Debug)]
 pub struct Action {
-    /// `stage/offered/enter/0`.
+    /// The action's place, such as `stage/offered/enter/0`.
     pub place: String,
     pub kind: ActionKind,
     /// The recipient or endpoint.
@@ -424,7 +421,7 @@ pub struct Action {
     pub body: Body,
     /// The `await` name, under which the outcome becomes the fact `action.<name>.status`.
     pub awaited: Option<String>,
-    /// When it may be sent, if it is a message.
+    /// When the action may be sent, if it is a message.
     pub options: crate::contact::message::MessageOptions,
 }
 
@@ -453,7 +450,7 @@ pub struct Variable {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VariableKind {
     Text,
-    /// A whole or other number.
+    /// An integer or a decimal number.
     Number,
     Bool,
     /// A point in time (RFC 3339 in data).

@@ -41,43 +41,43 @@ macro_rules! document {
 }
 
 document! {
-    /// A journey: stages, and what moves a customer between them.
+    /// A journey: its stages, and the rules that move a customer between them.
     Journey, "a journey" {
         /// The name of the journey.
         "journey" journey: Slug,
-        /// What people call it.
+        /// The journey's display name.
         "title" title: Option<Prose>,
-        /// What it is for.
+        /// A description of the journey's purpose.
         "description" description: Option<Prose>,
-        /// The stage to be reached.
+        /// The stage that counts as success in reports.
         "goal" goal: Option<Goal>,
-        /// What happens when an execution lasts too long.
+        /// Time limits for the whole execution.
         "deadline" deadline: Option<Several<Deadline>>,
-        /// Names of identifiers, the most trusted first.
+        /// Identifier names, in order of precedence.
         "identify_by" identify_by: Option<Vec<Slug>>,
-        /// What tells one instance of a customer from another.
+        /// An expression that distinguishes a customer's instances of the journey, such as an order ID.
         "instance_key" instance_key: Option<Condition>,
         /// Whether and when a customer may enter again.
         "reentry" reentry: Option<Reentry>,
-        /// The time zone where none is named, `Europe/Amsterdam`; without it `UTC`.
+        /// The journey's default time zone, such as `Europe/Amsterdam`. Default: `UTC`.
         "zone" zone: Option<Prose>,
         /// The language of messages to customers who have none, such as `de` or `en-GB`. Default: the workspace's.
         "language" language: Option<Prose>,
         /// The default currency of the `money` filter, such as `EUR`.
         "currency" currency: Option<Prose>,
-        /// Facts that came at most so long before an execution began count too, `10m`; at most 24 hours.
+        /// How long before an execution starts its facts may have arrived, such as `10m`; at most 24 hours.
         "lookback" lookback: Option<Prose>,
-        /// The topic of the messages that name none, such as `promotions`. The contact policy defines topics.
+        /// The default topic of the journey's messages, such as `promotions`. The contact policy defines topics.
         "topic" topic: Option<Slug>,
         /// The colleague who looks after the customer: an expression such as `customer.owner_email`, or an address.
         "owner" owner: Option<Prose>,
         /// Actions that run on every move from one stage to another.
         "on_move" on_move: Option<Vec<Action>>,
-        /// Values that the journey keeps, by name.
+        /// The variables that each execution stores, by name.
         "variables" variables: Option<Pairs<Variable>>,
-        /// What starts an execution, in order.
+        /// The rules that start an execution, in order of precedence.
         "entry" entry: Option<Vec<Entry>>,
-        /// What ends an execution from any stage, in order.
+        /// The rules that end an execution from any stage, in order of precedence.
         "exit" exit: Option<Vec<Exit>>,
         /// The stages. Executions start in the first, unless their entry rule names another.
         "stages" stages: Vec<Stage>,
@@ -85,23 +85,23 @@ document! {
 }
 
 document! {
-    /// The stage to be reached, and within which time of the start.
+    /// The stage that counts as success, with an optional time limit.
     Goal, "a goal" {
-        /// The stage.
+        /// The stage that customers should reach.
         "stage" stage: Slug,
-        /// The window, from the start of the execution.
+        /// The time allowed to reach the stage, counted from the start of the execution.
         "within" within: Option<Span>,
     }
 }
 
 document! {
-    /// What happens when a visit, or an execution, lasts too long.
+    /// A time limit for a stage or for the whole execution.
     Deadline, "a deadline" {
-        /// From the start of the visit (or of the execution).
+        /// The time allowed, counted from entering the stage or, for a journey's deadline, from the start of the execution.
         "after" after: Span,
-        /// What to do then.
+        /// Actions that run when the deadline passes.
         "escalate" escalate: Option<Vec<Action>>,
-        /// Where to move then.
+        /// The stage to move to when the deadline passes.
         "move" to: Option<Slug>,
     }
 }
@@ -111,17 +111,17 @@ document! {
     Reentry, "a re-entry rule" {
         /// `never`, `after_exit` or `concurrent`.
         "mode" mode: Option<Prose>,
-        /// How long after the end of the run before.
+        /// How long after their previous run has ended a customer may enter again.
         "wait" wait: Option<Span>,
     }
 }
 
 document! {
-    /// A value that the journey keeps.
+    /// A value that each execution stores.
     Variable, "a variable" {
         /// `text`, `number`, `bool`, `time` or `any`.
         "type" kind: Option<Prose>,
-        /// Where it comes from, with every signal for which this is known.
+        /// An expression that updates the variable on each signal for which it has a value.
         "from" from: Option<Condition>,
     }
 }
@@ -129,7 +129,7 @@ document! {
 document! {
     /// A rule that starts an execution.
     Entry, "an entry rule", needs "on" or "joins" or "leaves" or "date" {
-        /// Any of these signal types.
+        /// The signal types that trigger the rule. Any one of them is enough.
         "on" on: Option<Several<SignalType>>,
         /// The customer joins any of these audiences.
         "joins" joins: Option<Several<Slug>>,
@@ -145,9 +145,9 @@ document! {
         "at" at: Option<Prose>,
         /// The date's time zone, or a field that has one, such as `customer.time_zone`. Default: the journey's.
         "zone" zone: Option<Prose>,
-        /// Tests the signal.
+        /// A condition on the signal, such as `signal.data.amount > 100`.
         "where" where_: Option<Condition>,
-        /// Tests what is known.
+        /// A condition on the current state, such as the customer's attributes.
         "when" when: Option<Condition>,
         /// The stage to start in. Defaults to the first stage.
         "stage" stage: Option<Slug>,
@@ -165,49 +165,49 @@ document! {
 document! {
     /// A rule that ends an execution.
     Exit, "an exit rule" {
-        /// Any of these signal types; without it the rule is tried after every signal that changes a fact.
+        /// The signal types that trigger the rule. A rule without a trigger is checked whenever a fact, a variable or the customer changes.
         "on" on: Option<Several<SignalType>>,
         /// The customer joins any of these audiences.
         "joins" joins: Option<Several<Slug>>,
         /// The customer leaves any of these audiences.
         "leaves" leaves: Option<Several<Slug>>,
-        /// Tests the signal.
+        /// A condition on the signal, such as `signal.data.amount > 100`.
         "where" where_: Option<Condition>,
-        /// Tests what is known.
+        /// A condition on the current state: facts, variables and the customer's attributes.
         "when" when: Option<Condition>,
-        /// What the execution ends with.
+        /// The outcome that is recorded when this rule ends an execution.
         "outcome" outcome: Option<Slug>,
     }
 }
 
 document! {
-    /// A place where a customer rests.
+    /// A state that a customer can be in during the journey.
     Stage, "a stage" {
-        /// Its name.
+        /// The name of the stage.
         "stage" stage: Slug,
-        /// What people call it.
+        /// The stage's display name.
         "title" title: Option<Prose>,
-        /// What it is for.
+        /// A description of the stage's purpose.
         "description" description: Option<Prose>,
         /// The application in which this stage's work is done, such as `CRM`. It is used for display and filtering.
         "application" application: Option<Prose>,
-        /// Actions on entering.
+        /// Actions that run when a customer enters the stage.
         "enter" enter: Option<Vec<Action>>,
-        /// Actions on leaving.
+        /// Actions that run when a customer leaves the stage.
         "leave" leave: Option<Vec<Action>>,
-        /// Actions that come back while the visit lasts.
+        /// Actions that repeat while the customer is in the stage.
         "repeat" repeat: Option<Several<Repeat>>,
         /// Actions that run a set time before a date.
         "remind" remind: Option<Several<Reminder>>,
         /// How long a visit may last before it is flagged as stalled.
         "stalled_after" stalled_after: Option<Span>,
-        /// What happens when a visit lasts too long.
+        /// Time limits for a visit to the stage.
         "deadline" deadline: Option<Several<Deadline>>,
-        /// The ways out, in order of precedence.
+        /// The stage's transitions, in order of precedence.
         "transitions" transitions: Option<Vec<Transition>>,
         /// Divides customers between groups, and moves each to their group's stage at once.
         "split" split: Option<Split>,
-        /// The outcome with which executions end here.
+        /// Makes this a final stage, where executions end with this outcome.
         "end" end: Option<Slug>,
     }
 }
@@ -227,17 +227,17 @@ document! {
 document! {
     /// An amount, or a number of signals, per customer since their assignment to a group.
     Metric, "a metric" {
-        /// Its name in the report.
+        /// The metric's name in the report.
         "title" title: Prose,
         /// The signal types that count.
         "on" on: Several<SignalType>,
-        /// Tests the signal.
+        /// A condition that a signal must meet to count.
         "where" where_: Option<Condition>,
         /// The amount of each signal, such as `signal.data.amount`. Without it, each signal counts as 1.
         "sum" sum: Option<Condition>,
         /// How long after the assignment signals count, such as `14d`. Default: no limit.
         "within" within: Option<Prose>,
-        /// `higher` (the default) or `lower`.
+        /// Which values are better: `higher` (the default) or `lower`.
         "better" better: Option<Prose>,
     }
 }
@@ -247,21 +247,21 @@ document! {
     Group, "a group" {
         /// The name of the group.
         "group" group: Slug,
-        /// The percentage of new customers who join it.
+        /// The percentage of new customers who are assigned to the group.
         "share" share: Percent,
-        /// The stage that its customers move to.
+        /// The stage that the group's customers move to.
         "to" to: Slug,
-        /// Whether it is the baseline that the other groups are compared with.
+        /// Whether this group is the baseline that the other groups are compared with.
         "holdout" holdout: Option<bool>,
     }
 }
 
 document! {
-    /// Actions that come back while a visit lasts.
+    /// Actions that repeat while the customer is in a stage.
     Repeat, "a repeat" {
-        /// The rhythm, from the start of the visit.
+        /// The interval between rounds, counted from entering the stage.
         "every" every: Span,
-        /// How often at most.
+        /// The maximum number of rounds.
         "at_most" at_most: Option<Count>,
         /// A round is skipped unless this is true when it is due. It can read `round`.
         "when" when: Option<Condition>,
@@ -319,7 +319,7 @@ document! {
     Transition, "a transition" {
         /// The next stage. Without it, the actions run and the customer stays, with all timers still running.
         "to" to: Option<Slug>,
-        /// Any of these signal types.
+        /// The signal types that trigger the transition. Any one of them is enough.
         "on" on: Option<Several<SignalType>>,
         /// The customer joins any of these audiences.
         "joins" joins: Option<Several<Slug>>,
@@ -329,17 +329,17 @@ document! {
         "all" all: Option<Vec<Shorthand<SignalType, Step>>>,
         /// These signals, in this order.
         "sequence" sequence: Option<Vec<Shorthand<SignalType, Step>>>,
-        /// This signal type did not come within a time.
+        /// Fires if no signal of this type arrives in the period set by `within`.
         "absent" absent: Option<SignalType>,
-        /// Bounds `all`, `sequence` and `absent`.
+        /// The time limit for `all` or `sequence`, or the period of `absent`.
         "within" within: Option<Span>,
-        /// None of these signal types came for the period in `for`. Each one that comes restarts the period.
+        /// Fires when none of these signal types has arrived for the period in `for`. Each such signal restarts the period.
         "idle" idle: Option<Several<SignalType>>,
         /// The period of `idle`, counted from the start of the visit or from the latest signal.
         "for" period: Option<Span>,
-        /// A delay from the start of the visit; beside `absent`, the signal type at which the time starts.
+        /// A delay, counted from entering the stage. With `absent`: the signal type that starts the period.
         "after" after: Option<Span>,
-        /// A point in time.
+        /// The time at which the transition fires, or an expression that gives it.
         "at" at: Option<Condition>,
         /// With `at`: `skip` ignores a time that has already passed. The default, `continue`, takes the transition at once.
         "if_past" if_past: Option<Prose>,
@@ -349,44 +349,44 @@ document! {
         "weekdays" weekdays: Option<Vec<Prose>>,
         /// Taken when none of the stage's conditions is true, including when the values that they test are missing.
         "otherwise" otherwise: Option<bool>,
-        /// Tests each signal by itself.
+        /// A condition that each signal must meet to count towards the trigger, such as `signal.data.amount > 100`.
         "where" where_: Option<Condition>,
-        /// Tests what is known; without a trigger, opens the transition when it comes to hold.
+        /// A condition on facts, variables and the customer. Without a trigger, the transition is taken as soon as this is true.
         "when" when: Option<Condition>,
-        /// Values kept on the timeline, by name.
+        /// Named expressions whose values are recorded in the timeline when the transition is taken.
         "keep" keep: Option<Pairs<Condition>>,
-        /// Actions of the transition.
+        /// Actions that run when the transition is taken.
         "do" actions: Option<Vec<Action>>,
     }
 }
 
 document! {
-    /// A wait that is no exact span. It is one of: a calendar span (`days` to `years`), a point (`date`), a field with an
-    /// offset (`field`), business hours (`business`), the next of some days of the week (`weekdays` alone).
+    /// A wait other than a fixed duration: a calendar period (`days` to `years`), a date (`date`), a field with an offset
+    /// (`field`), business hours (`business`), or the next of certain days of the week (`weekdays` alone).
     Calendar, "a wait" {
-        /// Days by the calendar of the zone.
+        /// Calendar days in the wait's time zone.
         "days" days: Option<Count>,
-        /// Weeks by the calendar of the zone.
+        /// Calendar weeks in the wait's time zone.
         "weeks" weeks: Option<Count>,
-        /// Months by the calendar of the zone.
+        /// Calendar months in the wait's time zone.
         "months" months: Option<Count>,
-        /// Years by the calendar of the zone.
+        /// Calendar years in the wait's time zone.
         "years" years: Option<Count>,
-        /// A date, `2026-12-24`.
+        /// The date on which the wait ends, such as `2026-12-24`.
         "date" date: Option<Prose>,
-        /// An expression that gives a time, or a text with a time or a date.
+        /// An expression that gives the end of the wait, as a timestamp or as text with a date or time.
         "field" field: Option<Condition>,
-        /// An exact span added to the field; `-3d` is before it.
+        /// A fixed duration added to `field`; `-3d` is three days before it.
         "offset" offset: Option<Prose>,
-        /// An exact span of business time, `16h`.
+        /// A duration that counts only business hours, such as `16h`.
         "business" business: Option<Prose>,
-        /// When business is open, `09:00-17:00`.
+        /// The daily business hours, such as `09:00-17:00`.
         "hours" hours: Option<Prose>,
         /// The days on which the wait may end. With `business`, the days on which business is open; by default `mon` to `fri`.
         "weekdays" weekdays: Option<Vec<Prose>>,
         /// Dates on which business is closed.
         "holidays" holidays: Option<Vec<Prose>>,
-        /// The local time of the day, `09:00`.
+        /// The local time of day at which the wait ends, such as `09:00`.
         "at" at: Option<Prose>,
         /// A time zone such as `Europe/Amsterdam`, or an expression such as `customer.time_zone`. Default: the journey's.
         "zone" zone: Option<Prose>,

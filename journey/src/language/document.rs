@@ -15,9 +15,9 @@ use std::fmt;
 
 /// The most bytes that a journey's text may have.
 pub const MAX_BYTES: usize = 1024 * 1024;
-/// How deep it may nest.
+/// The maximum nesting depth of a document.
 pub const MAX_DEPTH: usize = 64;
-/// The most values and keys that it may have.
+/// The most values and keys that a document may have.
 pub const MAX_VALUES: usize = 100_000;
 
 /// A value with its source location.
@@ -42,7 +42,7 @@ pub enum NodeKind {
     Bool(bool),
     /// A whole number of 64 bits.
     Int(i64),
-    /// Another number.
+    /// A floating-point number.
     Double(f64),
     /// A whole number beyond 64 bits.
     TooLarge,

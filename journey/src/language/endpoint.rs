@@ -50,7 +50,7 @@ pub mod credential {
 /// A parsed endpoint definition.
 #[derive(Debug, Default)]
 pub struct Definition {
-    /// The text that it was parsed from.
+    /// The text that the definition was parsed from.
     pub source: String,
     /// How requests are authenticated.
     pub auth: Option<Auth>,

@@ -85,7 +85,7 @@ pub struct Base {
 }
 
 impl Base {
-    /// For reports, which read values as audiences do.
+    /// The settings for reports, which treat nulls and numeric text as audiences do.
     pub(crate) fn for_reports() -> Base {
         Base {
             is_lenient: true,
@@ -157,7 +157,7 @@ pub struct Scope<'a> {
 }
 
 impl<'a> Scope<'a> {
-    /// A customer alone, without a signal or an execution.
+    /// A scope with only a customer, without a signal or an execution.
     pub fn of_customer(customer: &'a Customer, now: Time) -> Self {
         Scope {
             signal: None,
@@ -167,7 +167,7 @@ impl<'a> Scope<'a> {
         }
     }
 
-    /// An execution between signals.
+    /// A scope with an execution but no signal.
     pub fn of_execution(customer: &'a Customer, execution: &'a Execution, now: Time) -> Self {
         Scope {
             execution: Some(execution),
@@ -208,13 +208,12 @@ pub struct Refused {
 /// One part of a condition, for `why`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConditionPart {
-    /// Its own text.
+    /// The source text of this part.
     pub source: String,
-    /// Whether it holds.
     pub state: Holds,
-    /// Why it does not hold, where that is easily overlooked.
+    /// Why the part is false, if the reason is easy to overlook.
     pub note: Option<String>,
-    /// The values that it tests.
+    /// The values that the part tests.
     pub observed: Observed,
 }
 
@@ -223,12 +222,12 @@ pub struct ConditionPart {
 pub enum Holds {
     Yes,
     No,
-    /// A value that it needs is missing.
+    /// A value that the part needs is missing.
     Unknown {
         /// The paths, as written.
         missing: Vec<String>,
     },
-    /// It cannot be computed.
+    /// The part cannot be evaluated, for this reason.
     Error(String),
 }
 
@@ -334,13 +333,12 @@ impl Expression {
         &self.found.facts
     }
 
-    /// The built-in names that it mentions: paths that begin with `signal`, `customer`, `vars`, `execution`, `now` or
-    /// `action`.
+    /// The built-in names that the expression mentions: paths that begin with `signal`, `customer`, `vars`, `execution`, `now` or `action`.
     pub fn builtins(&self) -> &BTreeSet<FactPath> {
         &self.found.builtins
     }
 
-    /// Whether it reads the built-in name. `happened` and `in_audience` read `customer`.
+    /// Whether the expression reads the built-in name. `happened` and `in_audience` read `customer`.
     pub fn uses(&self, root: &str) -> bool {
         let mut paths = self.found.builtins.iter();
         paths.any(|path| path.0.first().is_some_and(|first| first == root))
@@ -348,12 +346,12 @@ impl Expression {
             || (root == "customer" && !self.found.audiences.is_empty())
     }
 
-    /// The signal types that it asks about with `happened`.
+    /// The signal types that the expression asks about with `happened`.
     pub fn happened(&self) -> &BTreeSet<String> {
         &self.found.happened
     }
 
-    /// Whether it can become true just because the period of a `happened` runs out.
+    /// Whether the condition can become true just because the period of a `happened` runs out.
     pub(crate) fn turns_true_with_time(&self) -> bool {
         happened::turns_true_with_time(&self.node, false)
     }
@@ -377,7 +375,7 @@ impl Expression {
         division::truncating(&self.node, fractional)
     }
 
-    /// Whether it has a pattern that needs [`Feature::Re2Patterns`](crate::feature::Feature::Re2Patterns).
+    /// Whether the expression has a pattern that needs [`Feature::Re2Patterns`](crate::feature::Feature::Re2Patterns).
     pub fn needs_re2(&self) -> bool {
         self.found.needs_re2
     }

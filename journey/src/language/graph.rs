@@ -286,7 +286,7 @@ fn line(text: &mut String, line: &str) {
     let _ = writeln!(text, "{line}"); // writing to a String does not fail
 }
 
-/// Mermaid reads entity codes between `#` and `;`, and Markdown and HTML within texts.
+/// Escapes a label for Mermaid, which would otherwise interpret entity codes, Markdown and HTML in it.
 pub fn mermaid_text(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for c in text.chars() {

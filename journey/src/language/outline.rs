@@ -55,7 +55,7 @@ impl Outline {
         Some(assignee(&owner)).filter(|owner| !owner.is_empty())
     }
 
-    /// Any of [`FIELDS`] but the owner.
+    /// The value of one of the [`FIELDS`], other than `owner`.
     pub(crate) fn field(&self, name: &str, execution: &Execution) -> Option<String> {
         // After a migration, the previous stage may no longer exist.
         let title = |stage: &str| self.stages.get(stage).map_or(stage, |s| &s.0).to_owned();
@@ -125,15 +125,15 @@ impl Compiled {
 }
 
 impl Action {
-    /// Whether it runs on every move.
+    /// Whether the action runs on every move.
     pub fn is_on_move(&self) -> bool {
         Place::journey_part(&self.place) == Some(Part::OnMove)
     }
 }
 
 impl Execution {
-    /// Makes a copy for rendering describe the move that an email carries under [`MOVE`]. The customer may have moved on
-    /// by the time that the email is sent.
+    /// Adjusts a copy of the execution for rendering, so that it describes the move that an email recorded under [`MOVE`]. The
+    /// customer may have moved on by the time that the email is sent.
     #[must_use]
     #[allow(
         clippy::wrong_self_convention,

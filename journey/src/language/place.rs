@@ -10,9 +10,9 @@ use std::fmt;
 pub struct Place<'a> {
     /// The stage, unless the place belongs to the whole journey.
     pub stage: Option<&'a str>,
-    /// The part of that stage or journey.
+    /// The part of the stage or journey.
     pub part: Part<'a>,
-    /// An item within that part.
+    /// An item within `part`.
     pub item: Option<Item<'a>>,
 }
 

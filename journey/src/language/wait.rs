@@ -51,9 +51,9 @@ pub(crate) enum WaitKind {
         at: Option<civil::Time>,
         zone: TimeZone,
     },
-    /// A fixed point.
+    /// A fixed instant.
     Point(Time),
-    /// A local date and time, which [`Local`] turns into a point.
+    /// A local date and time, which [`Local`] turns into an instant.
     Date { time: DateTime, zone: TimeZone },
     /// A time that an expression gives, and an offset.
     Field {
@@ -71,7 +71,7 @@ pub(crate) enum WaitKind {
 pub(crate) struct BusinessHours {
     pub(crate) from: civil::Time,
     pub(crate) to: civil::Time,
-    /// Monday is 0.
+    /// The days on which business is open, starting with Monday.
     pub(crate) weekdays: [bool; 7],
     pub(crate) holidays: BTreeSet<Date>,
     pub(crate) zone: TimeZone,
@@ -137,12 +137,12 @@ impl Wait {
         self.local.on_weekday(end, at.map(|_| from), zone)
     }
 
-    /// Whether it counts from a start and reads its time zone from data.
+    /// Whether the wait counts from a start and reads its time zone from data.
     pub(crate) fn follows_zone(&self) -> bool {
         self.local.zone.is_some() && self.expression().is_none()
     }
 
-    /// The expressions of its field and its time zone.
+    /// The expressions in the wait's `field` and `zone`.
     pub(crate) fn expressions(&self) -> impl Iterator<Item = &Expression> {
         let zone = self.local.zone.as_deref();
         self.expression().into_iter().chain(zone)
@@ -156,7 +156,7 @@ impl Wait {
         }
     }
 
-    /// Whether it asks about a built-in name.
+    /// Whether the wait reads a built-in name.
     pub(crate) fn uses(&self, root: &str) -> bool {
         self.expressions().any(|e| e.uses(root))
     }
@@ -223,8 +223,8 @@ impl Wait {
         }
     }
 
-    /// The earliest time after which the round that follows one at `last` may be due. A change of time zone must not
-    /// bring the same day's round a second time.
+    /// The time before which a repeat must not fire again after a round at `last`, so that a change of time zone cannot repeat
+    /// the same day's round.
     pub(crate) fn rest_after(&self, last: Time) -> Time {
         match self.kind {
             WaitKind::Calendar { .. } if self.follows_zone() => last.plus(SHORTEST_REST),
@@ -232,7 +232,7 @@ impl Wait {
         }
     }
 
-    /// The expression that gives its time, if it has one.
+    /// The expression that gives the wait's end, if it has one.
     pub fn expression(&self) -> Option<&Expression> {
         match &self.kind {
             WaitKind::Field { field, .. } => Some(field),

@@ -21,7 +21,7 @@ pub struct Settings {
 pub struct Route {
     /// The first value of each listed name that is not junk, strongest first. Never empty.
     pub identifiers: Vec<Identifier>,
-    /// The one that the sender put first. Its record may have decided the signal before linking was turned on.
+    /// The identifier that the sender put first. Its record may have decided the signal before linking was turned on.
     pub first: Identifier,
     /// A note for each identifier that was dropped.
     pub notes: Vec<String>,
@@ -152,7 +152,7 @@ impl Settings {
             }
         }
         if identifiers.is_empty() {
-            // A customer may already have such a value as their key. It still reaches them, but links nothing.
+            // A customer may already have a junk value as their key. It still reaches them, but links nothing.
             let can_be_key = |i: &&Identifier| {
                 self.rank(&i.name).is_some()
                     && !is_empty_word(&i.value)

@@ -20,11 +20,11 @@ pub struct Order {
 /// Where a customer may be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum JourneyPosition {
-    /// They have not entered yet.
+    /// The customer has not entered yet.
     Before,
     /// In the stage of this number.
     Stage(usize),
-    /// They have left the journey.
+    /// The customer has left the journey.
     After,
 }
 

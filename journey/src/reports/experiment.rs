@@ -30,7 +30,7 @@ pub enum Measure {
     Goal {
         /// The goal's stage.
         stage: String,
-        /// Its window, as written.
+        /// The goal's window, as written.
         within: Option<String>,
     },
     /// Ending with the outcome [`crate::split::CONVERTED`], in a journey without a goal.
@@ -61,15 +61,15 @@ pub struct Period {
 pub struct GroupResult {
     /// The group's name.
     pub name: String,
-    /// Its share, as a percentage.
+    /// The group's share, as a percentage.
     pub share: f64,
-    /// Whether it is the holdout.
+    /// Whether this is the holdout (control) group.
     pub holdout: bool,
-    /// Whether the other groups are compared with it.
+    /// Whether the other groups are compared with this group.
     pub baseline: bool,
-    /// Its customers and goals.
+    /// The group's counts of customers and goals.
     pub counts: GroupTally,
-    /// `None` for the baseline, and while either group is empty.
+    /// The difference from the baseline; `None` for the baseline, and while either group is empty.
     pub difference: Option<Difference>,
 }
 
@@ -134,7 +134,8 @@ fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitT
     if counts.groups.values().all(|g| g.customers == g.targeted) {
         return vec![(Measure::Converted, counts)];
     }
-    // These customers' conversions were never counted, so they must not look like failures.
+    // Conversions were never counted for customers assigned below feature level 9. Report them separately, so that they don't
+    // look like failures.
     let mut unmeasured = SplitTally::default();
     for (name, group) in &mut counts.groups {
         let earlier = unmeasured.groups.entry(name.clone()).or_default();

@@ -61,7 +61,7 @@ impl Conditions {
 /// The sources of values in single signals: fields such as `event.amount`, and expressions.
 #[derive(Debug, Default)]
 pub struct Sources {
-    /// Each with its index among all sources.
+    /// The plain fields, each with its index among all sources.
     fields: Vec<(usize, String)>,
     expressions: Vec<(usize, Expression)>,
 }

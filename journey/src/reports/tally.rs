@@ -41,14 +41,14 @@ pub struct Tally<D = Sketch>(pub BTreeMap<(String, String, u32), JourneyTally<D>
 pub struct JourneyTally<D = Sketch> {
     /// Executions started.
     pub started: u64,
-    /// By stage.
+    /// The counts for each stage, by name.
     pub stages: BTreeMap<String, StageTally<D>>,
     /// Ended executions by (status, outcome, stage).
     pub outcomes: BTreeMap<(Status, String, String), u64>,
     /// Moves by (from, to).
     pub flows: BTreeMap<(String, String), u64>,
-    /// The same moves by the place of their transition or deadline, which is empty for a manual move. Moves that an earlier
-    /// release counted are missing.
+    /// The moves in `flows`, broken down by the place of their transition or deadline, which is empty for a manual move. Moves
+    /// that an earlier release counted are missing.
     pub ways: BTreeMap<(String, String), BTreeMap<String, u64>>,
     /// The part of `ways` that every replica of a shard has counted. Not merged.
     pub agreed_ways: BTreeMap<(String, String), BTreeMap<String, u64>>,
@@ -80,7 +80,7 @@ pub struct StageTally<D = Sketch> {
     pub migrated_out: u64,
     /// The total duration of completed visits.
     pub sum_micros: i64,
-    /// The distribution of those durations.
+    /// The distribution of completed visits' durations.
     pub time: D,
 }
 

@@ -24,7 +24,7 @@ pub enum ReplayStep {
     /// An awaited action's result. It applies only if the replayed definition also awaits that action.
     Result {
         at: Time,
-        /// The name under which it was awaited.
+        /// The action's `await` name.
         action: String,
         result: AttemptResult,
     },
@@ -34,7 +34,7 @@ pub enum ReplayStep {
 pub use ReplayStep as Step;
 
 impl ReplayStep {
-    /// When it occurred.
+    /// The input's event time.
     pub fn at(&self) -> Time {
         match self {
             ReplayStep::Signal(signal) => signal.time.unwrap_or_default(),

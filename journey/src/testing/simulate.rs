@@ -148,8 +148,8 @@ impl<'w> Simulation<'w> {
         self.clock
     }
 
-    /// Advances the clock to a signal's time, firing any due timers, and processes the signal. One from the past is processed
-    /// now, with its own time as `occurred`. After imported history, call [`Simulation::end_history`].
+    /// Advances the clock to a signal's time, firing any due timers, and processes the signal. A signal from the past is
+    /// processed now, with its own time as `occurred`. After imported history, call [`Simulation::end_history`].
     ///
     /// Signal IDs never expire here, because a server would read years of history well within its deduplication window.
     pub fn signal(&mut self, signal: &Signal) -> SignalOutcome {
@@ -227,7 +227,7 @@ impl<'w> Simulation<'w> {
             }
             self.tick(next);
             if let Some((_, key)) = self.wakes.first().filter(|(due, _)| *due == next).cloned() {
-                // Only commands are refused.
+                // This cannot fail, because only commands can be refused.
                 let _ = self.input(&key, Input::Audiences);
             } else if let Some((_, key)) = self.queue.pop_first()
                 && !self.journeys.pause(&key.journey).entries_wait

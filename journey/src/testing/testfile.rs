@@ -72,7 +72,7 @@ const BY_THE_TEST: &str = "by the test";
 /// The results of a test file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TestReport {
-    /// One for every test, in order.
+    /// The result of each test, in order.
     pub tests: Vec<TestResult>,
 }
 
@@ -103,7 +103,7 @@ impl TestReport {
     }
 }
 
-/// `line 12, step 3: …`.
+/// Formats as `line 12, step 3: …`.
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
@@ -189,13 +189,13 @@ struct Did {
     /// The signal's result in each execution.
     parts: Vec<PartOutcome>,
     refused: Option<String>,
-    /// The executions that its signal concerned.
+    /// The executions that the step's signal concerned.
     concerned: Vec<Key>,
     /// New incidents as `place: message`, except for action failures that the test itself supplied.
     incidents: Vec<String>,
-    /// The index of its first message in the outbox.
+    /// The index of the step's first message in the outbox.
     first_message: usize,
-    /// The index of its first entry in [`Noted::credited`].
+    /// The index of the step's first entry in [`Noted::credited`].
     first_credit: usize,
 }
 

@@ -54,7 +54,7 @@ impl<'a> Filter<'a> {
             execution: None,
             now: time,
         };
-        // A condition that fails counts, because the customer may well have been active.
+        // If the condition cannot be evaluated, the signal counts as activity, because the customer may well have been active.
         let holds = self.condition.map(|c| c.holds(&self.compiled.base, &scope));
         if matches!(holds, Some(Ok(false) | Err(Miss::Unknown(_)))) {
             return None;

@@ -30,7 +30,7 @@ fn idle_transitions<'a>(compiled: &'a Compiled, state: &Execution) -> Vec<&'a Tr
 }
 
 impl Times {
-    /// Returns `None` unless the customer was active after a period that imported history has left overdue.
+    /// Creates a collector if imported history has left an `idle` timer overdue and the customer may have been active after its due time.
     pub(crate) fn needed(
         compiled: Arc<Compiled>,
         state: &Arc<Execution>,

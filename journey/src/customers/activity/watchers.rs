@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// A version, and the numbers of one of its stages and of a transition in it.
+/// Where a filter is defined: the journey version, stage index and transition index.
 type Source = (Arc<Compiled>, usize, usize);
 
 /// Everything for which customers keep an [`Activity`].
@@ -26,7 +26,7 @@ pub struct Watchers {
 }
 
 impl Watchers {
-    /// The watchers of a workspace that has none.
+    /// An empty set of watchers.
     pub fn none() -> &'static Watchers {
         static NONE: Watchers = Watchers {
             by_type: BTreeMap::new(),

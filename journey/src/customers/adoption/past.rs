@@ -14,7 +14,7 @@ use crate::time::Time;
 pub struct Past {
     /// Whether a timer ended this run before it converted or reached its goal; `None` while that is not known.
     pub lapsed: Option<bool>,
-    /// When this run or an earlier one last had an ending (`at`). Lapsing or being merged is not one.
+    /// When this run or an earlier one last ended (processing time), not counting runs that lapsed or were ended by a merge.
     pub settled: Option<Time>,
     /// The latest goals and conversions, oldest first; at most [`limits::MILESTONES`].
     pub milestones: Vec<Milestone>,
@@ -32,7 +32,7 @@ pub struct Milestone {
 }
 
 impl Past {
-    /// What these runs pass on to the next one.
+    /// The combined history of these runs, which the next run inherits.
     pub(crate) fn before_next<'a>(runs: impl Iterator<Item = &'a Run>) -> Past {
         let mut past = Past::default();
         for run in runs {
@@ -43,7 +43,7 @@ impl Past {
         past
     }
 
-    /// Follows an event of the run.
+    /// Updates the history for one of the run's events.
     pub(crate) fn note(&mut self, event: &Event) {
         let occurred = event.occurred;
         match &event.what {
@@ -84,7 +84,7 @@ impl Past {
 }
 
 impl Run {
-    /// The time of the latest ending that this run knows of. `version` is the run's own.
+    /// When this run or an earlier one last ended, other than by lapsing or a merge. `version` is the run's journey version.
     pub(super) fn ending(&self, version: Option<&Compiled>) -> Option<Time> {
         let is_unrecorded = self.past.lapsed.is_none() && self.outcome.as_deref() != Some(MERGED);
         let own = self

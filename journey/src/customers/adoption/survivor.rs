@@ -18,9 +18,8 @@ pub struct Position {
     /// The execution.
     pub id: ExecutionId,
     pub stage: String,
-    /// When its visit began (`at`).
+    /// When the run entered its stage (processing time).
     pub since: Time,
-    /// Whether it has an incident.
     pub has_incident: bool,
 }
 
@@ -83,7 +82,7 @@ impl<'a> Contest<'a> {
         }
     }
 
-    /// The time of the latest ending on either side.
+    /// When either customer last finished a run, other than by lapsing or a merge.
     pub(super) fn settled(&self) -> Option<Time> {
         self.runs.iter().filter_map(|e| self.ending(e.run)).max()
     }
@@ -107,13 +106,13 @@ impl<'a> Contest<'a> {
         journeys.any(|journey| broadcast::of_journey(journey).is_some())
     }
 
-    /// Whether a broadcast's run has reached its email, and an earlier merge has not withdrawn that.
+    /// Whether a broadcast's run has reached its sending stage, and no earlier merge has withdrawn its email.
     fn has_email(&self, entrant: &Entrant<'_>) -> bool {
         let mut own = self.runs.iter().filter(|e| e.side == entrant.side);
         entrant.run.status == Status::Completed && own.all(|e| e.run.run <= entrant.run.run)
     }
 
-    /// `None` if every run continues, because they may be concurrent.
+    /// Decides which active run continues and which end. Returns `None` if all continue, as in a journey with concurrent runs.
     pub(super) fn verdict(&self) -> Option<Verdict> {
         let first = self.runs.first()?.run;
         let live = self.catalog.entering(&first.journey, &self.merge.link.into);
@@ -145,7 +144,7 @@ impl<'a> Contest<'a> {
         run.ending(self.catalog.version(&run.journey, run.version).as_deref())
     }
 
-    /// Whether the other customer has had an ending that ends this run too. `once` is whether re-entry is `never`.
+    /// Whether this run must end because the other customer has finished the journey. `once` is true if re-entry is `never`.
     fn is_over(&self, entrant: &Entrant<'_>, once: bool) -> bool {
         let started = entrant.run.started;
         let mut others = self.runs.iter().filter(|e| e.side != entrant.side);

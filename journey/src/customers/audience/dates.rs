@@ -65,8 +65,8 @@ impl Entry {
         }
     }
 
-    /// Arms the first time after `now`, unless an earlier one is armed and still right. A new zone moves the armed time, but
-    /// never into the past, where it would be lost.
+    /// Schedules the rule's first occurrence after `now`, unless an earlier one is already scheduled and still valid. A change of
+    /// time zone moves the scheduled time, but never into the past, where it would be lost.
     fn arm(&self, base: &Base, customer: &Customer, dates: &mut Vec<ArmedDate>, now: Time) {
         let state = self.state(dates);
         let next = self
@@ -86,7 +86,8 @@ impl Entry {
         store(dates, state.armed_for(next));
     }
 
-    /// Adopts the current rules. An armed time stays unless its date was misread, and only a future one is added.
+    /// Rereads the customer's date with this release's parsing rules. Keeps the scheduled time if the old and new rules agree on
+    /// it; otherwise schedules the next future occurrence.
     fn upgrade(&self, earlier: &Base, customer: &Customer, dates: &mut Vec<ArmedDate>, at: Time) {
         let state = self.state(dates);
         let kept = state.next.and_then(|time| {
@@ -108,7 +109,7 @@ impl ArmedDate {
         let local = next.as_ref().and_then(|next| next.local);
         ArmedDate {
             next: next.map(|next| next.due),
-            // Both need feature level 10.
+            // Like `schedule`, `local` is stored only from feature level 10.
             local: local.filter(|_| self.schedule.is_some()),
             ..self
         }
@@ -238,8 +239,8 @@ impl DateEntries {
         matched
     }
 
-    /// Follows a change of the customer's fields. Only future times are armed, and never twice in a year or month. A time
-    /// that is already due and still right stays.
+    /// Reschedules the date rules after the customer's fields have changed. New times are always in the future, and a rule never
+    /// fires twice in its year or month. A time that is already due is kept if it still matches the date.
     pub fn rearm(&self, customer: &Customer, dates: &mut Vec<ArmedDate>, now: Time) {
         for entry in self.of(customer) {
             entry.arm(&entry.journey.base, customer, dates, now);

@@ -20,7 +20,7 @@ const KEYS: [&str; 7] = [
     "time_zone",
     "new_customers",
 ];
-/// The largest audience file. Every node keeps all of them in memory.
+/// The maximum size of an audience file. Every node keeps all audiences in memory.
 const MAX_BYTES: usize = 16 * 1024;
 const DEFAULT_SETTLE: Span = Span::from_seconds(60);
 const MAX_SETTLE: Span = Span::from_seconds(7 * 86_400);
@@ -50,7 +50,7 @@ pub struct Audience {
 #[derive(Clone, Debug)]
 pub(crate) struct Options {
     pub(super) base: Base,
-    /// Whether a period without a signal counts as none, however new the customer is.
+    /// Whether a customer known for less than a measure's period counts as having no matching signals, rather than an unknown number.
     pub(super) includes_new: bool,
 }
 

@@ -13,7 +13,7 @@ use crate::time::Time;
 use crate::turn::{ExecutionKey, Need, Record};
 use std::sync::Arc;
 
-/// A quiet departure from an audience. It is kept until the customer is back, or the runs of that time have ended.
+/// Records that a customer left an audience without a notice. It is kept until they rejoin, or the runs that were active then have ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Departure {
     /// The audience.
@@ -29,7 +29,7 @@ pub struct Departure {
 pub enum DepartureKind {
     /// The customer's data has changed, and `settle` has not passed yet.
     Settling,
-    /// It has passed. A run exits as soon as it is not held.
+    /// The `settle` period has passed. A run exits as soon as it is not held.
     Settled,
     /// The definition has changed. A run exits only when it would move or act, so that the change can be undone.
     Redefined,
@@ -94,7 +94,7 @@ impl Exit {
 }
 
 impl Departure {
-    /// A broadcast only sends one email, which the check before sending withdraws.
+    /// Whether the departure applies to a run. Broadcasts are exempt, because the check before sending withdraws their only email.
     fn affects(&self, journey: &str, started: Time) -> bool {
         started <= self.at && broadcast::of_journey(journey).is_none()
     }
@@ -179,7 +179,7 @@ impl Audiences {
         Ok(found)
     }
 
-    /// Adds those departures to a record that has just caught up.
+    /// Adds the result of [`Audiences::earlier_departures`] to a record that has just caught up.
     pub(crate) fn add_departures(&self, customer: &mut Customer, departures: Vec<Departure>) {
         customer.audiences.edit().departures.extend(departures);
         self.prune_departures(customer);

@@ -62,7 +62,7 @@ impl Audience {
             Err(Miss::Unknown(missing)) => return Verdict::Unknown(missing),
             Err(Miss::Error(error)) => return Verdict::Error(error),
         };
-        // An incomplete count proves "at least two orders", but not "at most two". Two of them could combine in any way.
+        // An incomplete count proves "at least two orders", but not "at most two". Two incomplete counts could combine in any way.
         let measures = self.measures().iter();
         let incomplete = measures.filter(|measure| measure.is_incomplete(&customer.audiences, now));
         let incomplete: BTreeSet<&String> = incomplete.map(|measure| &measure.text).collect();

@@ -33,7 +33,7 @@ impl Audiences {
     /// Like [`Audiences::fill`], but only for the verdict of one audience.
     pub fn fill_for(&self, audience: &Audience, customer: &Customer) -> Fill {
         let record = customer.audiences.record();
-        // These verdicts depend on the earliest signal that is read, for whichever measure.
+        // In these cases the verdict depends on the earliest signal read for any measure, so all measures must be filled.
         if record.known_since.is_none() || !self.is_upgraded_at(record.position) {
             return self.fill(customer);
         }
@@ -164,7 +164,7 @@ impl Fill {
         !self.tallies.is_empty() || !self.notices.is_empty()
     }
 
-    /// Whether it would matter if signals up to `time` had been deleted.
+    /// Whether the tallies could be incomplete if signals up to `time` have been deleted.
     pub fn reaches_back_to(&self, time: Time) -> bool {
         let mut measures = self.tallies.iter().map(|(measure, _)| measure);
         measures.any(|measure| measure.keeps(time, self.from))
@@ -177,12 +177,12 @@ impl Fill {
         self.earliest = Some(self.earliest.map_or(time, |earliest| earliest.min(time)));
     }
 
-    /// Notes that the customer was known at a time.
+    /// Moves `known_since` back to `time`, if that is earlier.
     pub fn known_at(&mut self, time: Time) {
         self.known_since = Some(self.known_since.map_or(time, |known| known.min(time)));
     }
 
-    /// Notes that signals of any type up to `time` may have been deleted.
+    /// Marks the tallies as incomplete up to `time`, if they need signals that may have been deleted from that period.
     pub fn cut_at(&mut self, time: Time) {
         if self.reaches_back_to(time) {
             for (_, tally) in &mut self.tallies {
@@ -198,7 +198,7 @@ impl Fill {
         }
     }
 
-    /// Notes that the signals which the record's activity summarises up to `time` cannot be added one by one.
+    /// Marks tallies as incomplete up to `time` if they need individual signals, but only the record's activity summary is available.
     pub(super) fn lacks_signals(&mut self, customer: &Customer, time: Time) {
         for (measure, tally) in &mut self.tallies {
             let seen = customer.activity.signals.get(&measure.signal_type);

@@ -88,7 +88,7 @@ impl Audiences {
         self.upgrade_after(position).is_none()
     }
 
-    /// The index of a workspace that has none.
+    /// The index of a workspace without audiences or date entries.
     pub fn none() -> &'static Audiences {
         static NONE: LazyLock<Audiences> = LazyLock::new(Audiences::default);
         &NONE
@@ -160,13 +160,11 @@ impl Audiences {
         Audiences::build(saved, self.dates.clone(), self.resumed)
     }
 
-    /// The audience with a name.
     pub fn get(&self, name: &str) -> Option<&Saved> {
         self.by_key(Key::of(name))
             .filter(|saved| saved.audience.name == name)
     }
 
-    /// The audience with a key.
     pub fn by_key(&self, key: Key) -> Option<&Saved> {
         self.by_key.get(&key).map(|place| &self.saved[*place])
     }

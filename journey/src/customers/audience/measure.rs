@@ -61,7 +61,7 @@ pub enum Reading {
     /// The missing signals add nothing.
     #[default]
     Lowest,
-    /// The failed signals raise it to this many millionths.
+    /// Assumes that the signals which could not be evaluated raise the total to this many millionths.
     AtLeast(i64),
     /// The missing signals add any amount.
     Highest,
@@ -147,22 +147,22 @@ impl Measure {
         }
     }
 
-    /// Whether it is a `count` or a `sum`.
+    /// Whether the measure is a `count` or a `sum`.
     pub fn is_total(&self) -> bool {
         !matches!(self.kind, MeasureKind::Happened)
     }
 
-    /// Whether the latest time of its signal type, which a record's activity may have, is not enough to fill it.
+    /// Whether filling the tally needs every signal, rather than only the latest time from the record's activity summary.
     pub(super) fn needs_each_signal(&self) -> bool {
         self.is_total() || self.reads_data()
     }
 
-    /// Whether it needs more history than is `kept`. A plain `happened` never does, because the latest time of each type remains.
+    /// Whether the measure needs more history than is `kept`. A plain `happened` never does, because the latest time of each type remains.
     pub(super) fn outlasts(&self, kept: Span) -> bool {
         self.needs_each_signal() && self.period.is_none_or(|period| period > kept)
     }
 
-    /// Whether it needs more of a signal than its type and time.
+    /// Whether the measure needs more of a signal than its type and time.
     pub(super) fn reads_data(&self) -> bool {
         self.condition.is_some() || matches!(self.kind, MeasureKind::Sum(_))
     }
@@ -199,7 +199,7 @@ impl Measure {
         }
     }
 
-    /// A time before which it [keeps](Measure::keeps) no signal.
+    /// A lower bound on the event times of the signals that the measure still [keeps](Measure::keeps) at `now`.
     pub(super) fn kept_from(&self, now: Time) -> Time {
         if !self.is_total() {
             return Time(i64::MIN);
@@ -279,7 +279,8 @@ impl Measure {
                 .find(|known| known.0 == slot)
                 .map(|known| known.1);
             let may_be_lost = first.is_none_or(|first| slot < first) || Some(slot) <= gap;
-            // Corrected rules can lower only an amount that depends on data.
+            // Keep a larger old amount if signals may have been deleted, or if the measure reads no data, so that new parsing
+            // rules cannot explain the drop.
             if (may_be_lost || !self.reads_data())
                 && refilled.is_none_or(|refilled| refilled.unsigned_abs() < amount.unsigned_abs())
             {
@@ -315,7 +316,7 @@ impl Measure {
         }
     }
 
-    /// From when the whole period lies within the time for which the record has every signal.
+    /// The first time at which the record has every signal of a whole period.
     fn complete_from(&self, memberships: &Memberships) -> Option<Time> {
         let gap = memberships.tally(self.key).and_then(|tally| tally.gap);
         let known_since = match self.options.includes_new {

@@ -34,7 +34,7 @@ impl Audiences {
             let (member, next) = saved.audience.assess(merged, now);
             let sides = [before.get(key), other.audiences.get(key)];
             let sides = || sides.into_iter().flatten();
-            // The executions of both records continue, so what either was told has been announced.
+            // Both records' executions continue, so the membership counts as announced if it was announced for either record.
             let announced = sides().any(|side| side.announced);
             let agreeing =
                 sides().filter(|side| side.member == member && side.announced == announced);

@@ -38,8 +38,8 @@ impl Audiences {
         Some(entry.since.plus(saved.audience.settle))
     }
 
-    /// Takes the next notice or date that is due from a record that has caught up, and marks it as announced. The caller
-    /// must store the record together with the signal's effects. Those that are too late are dropped instead.
+    /// Takes the next notice or date that is due from a record that has caught up, and marks it as announced. The caller must
+    /// store the record together with the signal's effects. Notices and dates that are too late are dropped instead.
     pub fn take_notice(&self, customer: &mut Customer, now: Time) -> Option<Signal> {
         let before = customer.audiences.clone();
         if before.due().is_none_or(|due| due > now) {
@@ -81,7 +81,7 @@ impl Audiences {
             (record.dates, record.dropped) = (dates, dropped);
         }
         self.finish(customer, &before, now);
-        // An identifier would count as the customer's newest, and so could become their address again.
+        // Strip the identifiers: they would count as the customer's newest, and could bring back an old address.
         signal.map(|signal| Signal {
             identifiers: Vec::new(),
             ..signal

@@ -61,19 +61,19 @@ impl Membership {
 /// Why journeys did or did not hear of a change of membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
-    /// A live signal or the passing of time caused it, so it is announced.
+    /// A live signal or the passing of time caused the change, so it is announced.
     Live,
     /// No journey was listening.
     Unheard,
     /// The audience was saved, or the cluster was restored or upgraded, or its time repaired.
     Definition,
-    /// Imported history or a signal more than a day old caused it.
+    /// Imported history or a signal more than a day old caused the change.
     Past,
-    /// A manual or backfilled merge, or an unlink, caused it.
+    /// A manual or backfilled merge, or an unlink, caused the change.
     Merge,
     /// Its notice was dropped for being too late.
     Late,
-    /// It was announced, but a journey refused the entry.
+    /// The change was announced, but a journey refused the entry.
     Refused,
 }
 
@@ -82,7 +82,7 @@ pub enum Cause {
 pub struct ArmedDate {
     /// Identifies the rule.
     pub key: u32,
-    /// When it fires next.
+    /// When the rule fires next.
     pub next: Option<Time>,
     /// The day of the last occurrence that fired, without the rule's offset, as midnight in UTC.
     pub fired: Option<Time>,
@@ -95,23 +95,23 @@ pub struct ArmedDate {
 /// The contents of [`Memberships`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
-    /// The [fingerprint](super::Audiences::fingerprint) of the definitions that it is current with.
+    /// The [fingerprint](super::Audiences::fingerprint) of the definitions that the record has caught up with.
     pub definitions: u64,
-    /// The catalog position of the newest of them.
+    /// The catalog position of the newest definition that the record has caught up with.
     pub position: u64,
-    /// When it last changed.
+    /// When the record last changed.
     pub at: Time,
     /// Since when the customer has been known; `None` until their first evaluation.
     pub known_since: Option<Time>,
     /// The memberships, in key order.
     pub entries: Vec<Membership>,
-    /// The signals that periods cover, in key order. Empty tallies are omitted.
+    /// The tallies for `happened`, `count` and `sum`, in key order. Empty tallies are omitted.
     pub tallies: Vec<Tally>,
     /// The state of date entries.
     pub dates: Vec<ArmedDate>,
     /// The audiences that the customer has left quietly during a run. From feature level 10.
     pub departures: Vec<Departure>,
-    /// The earliest change, notice, departure or date.
+    /// When the next membership change, notice, departure or date entry is due.
     pub due: Option<Time>,
     /// How many of the customer's notices and dates have been dropped for being too late.
     pub dropped: u32,
@@ -220,7 +220,7 @@ impl Record {
         }
     }
 
-    /// Whether two records differ in nothing but their stamps.
+    /// Whether two records are equal apart from `definitions`, `position`, `at` and `known_since`.
     pub(super) fn has_same_contents(&self, other: &Record) -> bool {
         self.entries == other.entries
             && self.tallies == other.tallies

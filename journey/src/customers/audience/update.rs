@@ -8,7 +8,7 @@ use crate::time::{Span, Time};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-/// A signal that arrives later than this after it occurred changes memberships quietly.
+/// A signal that arrives later than this after it occurred changes memberships without notifying journeys.
 const LIVE: Span = Span::from_seconds(86_400);
 
 /// Whether a signal arrives soon enough after it occurred for the changes that it causes to be announced.
@@ -190,7 +190,7 @@ impl Audiences {
             };
             // An owner whose catalog was behind may have announced later changes, which must not happen again.
             let at = at.max(changed_at).min(now);
-            // A change that the previous revision had due before then is not caused by this one.
+            // First apply any change that was already due under the previous revision, so that it is not attributed to the new revision.
             let entry = customer.audiences.get(saved.audience.key()).copied();
             if let Some(entry) = entry
                 && let Some(due) = entry.next.filter(|due| *due <= at)

@@ -15,9 +15,9 @@ use std::sync::Arc;
 /// The ended broadcasts that a customer has had.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Archive {
-    /// Their sorted batch numbers, by the customer hash and run of their execution IDs.
+    /// The broadcasts' sorted batch numbers, by the customer hash and run of their execution IDs.
     pub groups: BTreeMap<(u64, u32), Vec<u64>>,
-    /// The highest number that their runs had in this record. History still uses those numbers.
+    /// The highest run number among the archived runs. History still uses these numbers, so they must not be reused.
     pub highest_run: u32,
 }
 

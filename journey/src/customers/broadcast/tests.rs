@@ -30,7 +30,7 @@ fn a_time_is_read_in_the_workspaces_zone() {
         ("", "2027-01-01T00:00:00Z"),
         ("2027-01-05T09:00", "2027-01-05T08:00:00Z"),
         ("2027-01-05T09:00:00-05:00", "2027-01-05T14:00:00Z"),
-        // Clocks skip this time, and show the next one twice.
+        // Daylight saving skips the first of these times and repeats the second.
         ("2027-03-28T02:30", "2027-03-28T01:30:00Z"),
         ("2027-10-31T02:30", "2027-10-31T00:30:00Z"),
     ] {

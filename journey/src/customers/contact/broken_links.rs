@@ -11,13 +11,13 @@ pub(crate) const REPORTED: usize = 10;
 /// A URL that leads nowhere, or may lead to the wrong place.
 #[derive(Debug)]
 pub struct BrokenLink {
-    /// Names the URL.
+    /// Describes the problem, quoting the URL.
     pub problem: String,
     /// How to fix it.
     pub remedy: String,
 }
 
-/// The broken links in HTML. It may contain the markers of values, and a URL that starts with one is not judged.
+/// Finds the broken links in HTML. A URL that starts with the placeholder of a template value is not checked.
 pub fn find(html: &str) -> Vec<BrokenLink> {
     let mut seen = BTreeSet::new();
     let broken = html::tokens(html).filter_map(|token| {

@@ -8,14 +8,13 @@ use crate::customer::Customer;
 /// Why a message is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum MessageClass {
-    /// The customer needs it, like a receipt.
+    /// A transactional message, such as a receipt.
     Required,
-    /// It goes to a colleague.
+    /// An internal message to a colleague.
     Staff,
     /// Any other action of a journey.
     #[default]
     Journey,
-    /// It is part of a broadcast.
     Broadcast,
 }
 

@@ -18,7 +18,7 @@ pub const UNSUBSCRIBED_SIGNAL: &str = "email.unsubscribed";
 pub const SUBSCRIBED_SIGNAL: &str = "email.subscribed";
 /// The signal type that reports a change of topics.
 pub const CHANGED_SIGNAL: &str = "email.preferences.changed";
-/// The earliest time of consent that a wrong clock dated, if nothing narrows it down. Such consent overrides no opt-out.
+/// The lower bound for the time of consent that was recorded by a faulty clock, if no better bound is known. Such consent overrides no opt-out.
 pub const UNKNOWN_TIME: Time = Time(0);
 
 /// Whether this module manages the attribute. Such attributes don't count towards a record's limits.
@@ -51,7 +51,7 @@ fn flag(value: &Value) -> Flag {
     }
 }
 
-/// Column headings and CRM fields come in any letter case.
+/// Whether `name` is `unsubscribed`. Ignores case, because column headings and CRM fields vary.
 fn is_flag(name: &str) -> bool {
     name.eq_ignore_ascii_case(UNSUBSCRIBED)
 }
@@ -199,7 +199,7 @@ pub(crate) fn apply(
     } else if flags(signal).next().is_some()
         && let Some(opt_out) = unsubscribed_at(customer)
     {
-        // A blank value must not clear such a spelling either.
+        // A blank value must not clear an opt-out that is stored under another spelling.
         set(UNSUBSCRIBED, Value::Bool(true), opt_out);
     }
     if signal.attributes.contains_key(RESUBSCRIBED_AT) {

@@ -9,10 +9,10 @@ use crate::customer::Customer;
 use crate::execution::Status;
 
 impl Screen<'_> {
-    /// The standing of a message that is otherwise wanted.
+    /// Decides from the customer's audience memberships whether an otherwise wanted message may be sent.
     pub(super) fn by_membership(&self, message: &Action) -> Standing {
         let (options, execution) = (&message.options, self.execution);
-        // The messages that are still wanted after an exit are its own.
+        // After an exit, only the messages that the exit itself caused get this far, and they must still be sent.
         let ignores_exits = (options.required && options.only_in_stage != Some(true))
             || execution.status == Status::Exited;
         let version = self.catalog.version(&execution.journey, execution.version);
@@ -46,8 +46,8 @@ impl Screen<'_> {
         standing
     }
 
-    /// `None` if a revision that has yet to reach the customer's record could change the answer. Only the record's owner
-    /// can be sure, because it can read their earlier signals.
+    /// Whether the customer is in the audience; `None` if a revision that has yet to reach the customer's record could change the
+    /// answer. Only the record's owner can be sure, because it can read their earlier signals.
     fn is_member(&self, audience: &str) -> Option<bool> {
         let is_in = |customer: &Customer| customer.audiences.is_member(Key::of(audience), self.now);
         let recorded = is_in(self.customer);

@@ -58,11 +58,11 @@ pub fn has_preferences_link(source: &str) -> bool {
 /// The keys of an `email`, `webhook` or `call` action that control when it may be sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MessageOptions {
-    /// The customer needs it, like a receipt: it ignores opt-outs, caps, quiet hours and exits.
+    /// Marks a transactional message, such as a receipt, which ignores opt-outs, caps, quiet hours and exits.
     pub required: bool,
     /// The email goes to staff. By default, an email to a fixed address does.
     pub internal: Option<bool>,
-    /// Withdraw it if the customer leaves the stage first. By default, the messages of a `repeat` or `remind` are withdrawn.
+    /// Whether to withdraw the message if the customer leaves the stage first. By default, the messages of a `repeat` or `remind` are withdrawn.
     pub only_in_stage: Option<bool>,
     /// The message's own topic, or else its journey's. Required and internal messages have none.
     pub topic: Option<String>,
@@ -74,11 +74,11 @@ pub struct MessageOptions {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Standing {
     Wanted,
-    /// It waits for the first attempt of an earlier message.
+    /// The message waits for the first attempt of an earlier message.
     Queued,
-    /// It waits for a hold to end, for this reason.
+    /// The message waits for a hold to end, for this reason.
     Paused(&'static str),
-    /// It must never be sent, for this reason.
+    /// The message must never be sent, for this reason.
     Withdrawn(String),
 }
 
@@ -129,7 +129,7 @@ pub fn standing(
     } else if journey == JourneyState::Held {
         Standing::Paused("paused: the journey is on hold")
     } else if execution.has_waiting() && journey != JourneyState::Dropped {
-        // One of them may be the purchase that ends the execution.
+        // One of the queued signals may be the purchase that ends the execution.
         Standing::Paused("paused: the signals that arrived during the hold come first")
     } else {
         Standing::Wanted

@@ -12,9 +12,9 @@ pub(super) const GRACE: Span = Span::from_seconds(15 * 60);
 /// What a cap needs to know about a message before it postpones it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Position {
-    /// When its time limit starts, which is shortly after it was first postponed.
+    /// When the message's `max_delay` starts counting, which is shortly after it was first postponed.
     pub since: Option<Time>,
-    /// When the postponed messages that it must not overtake are next due.
+    /// When the postponed messages that this message must not overtake are next due.
     pub ahead: Option<Time>,
     /// The number of the customer's newer pending actions on its channel.
     pub newer: usize,

@@ -6,9 +6,9 @@ use crate::compiled::Action;
 use crate::customer::Customer;
 use crate::value::Value;
 
-/// Words for an address.
+/// Words in a field name that only mean "email address".
 const ADDRESS_WORDS: &str = "email emails mail e address addr";
-/// Words that leave an address the customer's own, as in `work_email` and `Shop.Order.email`.
+/// Words in a field name that are consistent with the customer's own address, as in `work_email` and `Shop.Order.email`.
 const OWN_WORDS: &str = "customer user subscriber profile own work business home personal private primary secondary \
     main preferred alt alternate alternative new old login signup order cart checkout ticket form id key vars data \
     payload object attributes identifiers traits properties";
@@ -109,20 +109,20 @@ pub fn bare(to: &str) -> &str {
 /// What the name of a value says about whose address it holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Wording {
-    /// `customer.work_email`
+    /// The customer's own address, as in `customer.work_email`.
     Own,
-    /// `vars.buyer_email`
+    /// A party who may be the customer, as in `vars.buyer_email`.
     Party,
-    /// `vars.recipient`
+    /// No indication, as in `vars.recipient`.
     Neutral,
-    /// `customer.notary_email`
+    /// Probably someone else, as in `customer.notary_email`.
     Qualified,
-    /// `vars.owner_email`
+    /// A colleague, as in `vars.owner_email`.
     Role,
 }
 
 impl Wording {
-    /// The wording in an email's `to` that points furthest from the customer.
+    /// Classifies each value in an email's `to`, and returns the class least likely to mean the customer.
     pub(crate) fn of_recipient(source: &str) -> Option<Wording> {
         paths(source).map(Wording::of).max()
     }

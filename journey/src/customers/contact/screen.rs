@@ -24,7 +24,7 @@ use std::sync::Arc;
 /// Which checks apply to an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Audience {
-    /// A message to the customer: all of them.
+    /// A message to the customer: every check applies.
     Customer,
     /// A message that the customer needs: holds and undeliverable addresses only.
     Required,
@@ -32,16 +32,16 @@ pub enum Audience {
     Staff,
     /// A record update at an endpoint that the contact policy names: caps and quiet hours only.
     Record,
-    /// Anything else: none.
+    /// Any other action: no checks apply.
     System,
 }
 
 /// The result of screening an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Screened {
-    /// Whom it is for.
+    /// Whom the action is for.
     pub audience: Audience,
-    /// Whether it may go out.
+    /// Whether the action may go out.
     pub standing: Standing,
     /// The current recipient of an email, if that is no longer the one in the action.
     pub readdressed: Option<String>,
@@ -57,9 +57,8 @@ pub struct Screen<'a> {
     pub is_channel: &'a dyn Fn(&event::Action) -> bool,
     /// Whether the sweep for the newest audience revisions has finished with the customer's shard.
     pub is_swept: &'a dyn Fn() -> bool,
-    /// The present.
     pub now: Time,
-    /// When sending last became possible, if it has been interrupted. An action is not slow for having waited until then.
+    /// When sending last resumed after an interruption. Time spent waiting before then does not count towards an action being slow.
     pub resumed: Option<Time>,
 }
 
@@ -301,7 +300,8 @@ fn has_old_address(
         .iter()
         .filter(|text| mentions(text, name))
         .any(|text| {
-            // A blank leaves no trace of its own, so only the whole text can show whether it was there before.
+            // A blank value cannot be searched for in the body. The whole text must be rendered again and compared, which works
+            // only if it reads nothing but the customer.
             let is_comparable = text.expressions().all(reads_only_customer);
             // A fallback or branch that is not taken says nothing about the recipient.
             let is_outdated = |Reading { expressions, value }: &Reading<'_>| {

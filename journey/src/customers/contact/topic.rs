@@ -40,7 +40,7 @@ struct Translation {
 }
 
 impl Topic {
-    /// Whether only customers who have subscribed get it.
+    /// Whether the topic's messages go only to customers who have subscribed.
     pub fn is_opt_in(&self) -> bool {
         self.default == Subscription::Unsubscribed
     }
@@ -69,7 +69,7 @@ impl Topic {
             .unwrap_or(&self.description)
     }
 
-    /// Tries `de-CH`, and then `de`.
+    /// Looks up a translated field, falling back from a tag such as `de-CH` to `de`.
     fn translated(&self, mut language: &str, field: fn(&Translation) -> &String) -> Option<&str> {
         loop {
             let mut all = self.translations.iter();

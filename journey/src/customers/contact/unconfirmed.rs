@@ -17,12 +17,13 @@ fn is_marked(customer: &Customer) -> bool {
     mark.is_some_and(|mark| mark.value == Value::Bool(true))
 }
 
-/// Whether nothing but a form knows the customer. A second identifier, as after a merge, shows that an application does.
+/// Whether the customer is known only from a public form. A second identifier, as after a merge, shows that an application knows them too.
 pub(crate) fn is_unconfirmed(customer: &Customer) -> bool {
     is_marked(customer) && customer.identifiers.len() == 1
 }
 
-/// Whether a signal gives consent or comes with a profile. A bare event may only report on the confirmation email.
+/// Whether a signal confirms the customer, by giving consent or carrying profile data. Other signals don't, because they may only
+/// report on the confirmation email.
 fn vouches(signal: &Signal) -> bool {
     match signal.kind.as_str() {
         SUBSCRIBED_SIGNAL | IMPORTED => true,
@@ -49,7 +50,7 @@ fn is_blank(customer: &Customer) -> bool {
         && customer.audiences.record().tallies.is_empty()
 }
 
-/// The new value of the mark, if a signal changes it.
+/// The new value of the `only_from_form` attribute, if a signal changes it.
 pub(crate) fn mark(
     customer: &Customer,
     signal: &Signal,

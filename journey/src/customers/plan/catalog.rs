@@ -75,7 +75,7 @@ pub trait Catalog {
         true
     }
 
-    /// The number of a broadcast's batch, if both have ended.
+    /// The batch number of a broadcast, once the broadcast and its batch have both ended.
     fn ended_broadcast(&self, _name: &str) -> Option<u64> {
         None
     }
@@ -107,7 +107,7 @@ pub struct TypeIndex {
     pub entries: BTreeMap<String, Vec<String>>,
     /// The journeys that count facts from before their entry.
     pub looking_back: Vec<String>,
-    /// The types that a split's metric counts, in any version. Its customers may have left the journey long ago.
+    /// The types that a split's metric counts, in any version. The split's customers may have left the journey long ago.
     pub measured: BTreeSet<String>,
     /// The objects whose facts are read, such as `Books.Invoice`.
     objects: BTreeSet<String>,

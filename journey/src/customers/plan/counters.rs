@@ -9,9 +9,9 @@ use std::sync::Arc;
 struct Counter {
     rule: Arc<DateRule>,
     is_daily: bool,
-    /// Its name in the compiled version.
+    /// The counter's name in the compiled version.
     compiled: String,
-    /// The name under which its places are counted.
+    /// The name under which the count is stored, which may be inherited from an earlier version.
     name: Option<String>,
 }
 
@@ -67,7 +67,7 @@ impl DateCounters {
         found.and_then(|c| c.name.as_deref()).unwrap_or(compiled)
     }
 
-    /// Gives the last version's counters those names.
+    /// Renames the latest version's counters to the names under which their counts are stored.
     pub fn rename(&self, version: &mut Compiled) {
         for entry in &mut version.entry {
             for (is_daily, cap) in [(false, &mut entry.cap), (true, &mut entry.per_day)] {

@@ -21,17 +21,16 @@ pub struct Enrolment<'a> {
 /// Why a member is not enrolled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Obstacle {
-    /// They are in the journey now.
+    /// The member is in the journey now.
     InJourney,
-    /// They have been in the journey, and `again` is not set.
+    /// The member has been in the journey, and `again` is not set.
     WasInJourney,
     /// The journey's `reentry` does not allow another run yet.
     Reentry,
-    /// They do not meet the conditions of its `joins` rules.
+    /// The member does not meet the conditions of the journey's `joins` rules.
     Conditions,
-    /// The journey, or each rule that they meet, is closed or full.
+    /// The journey, or each rule that the member matches, is closed or full.
     Closed,
-    /// They have too many active executions.
     TooManyExecutions,
 }
 
@@ -45,7 +44,7 @@ impl Obstacle {
         }
     }
 
-    /// The explanation. Batches store it, so it quotes no customer data.
+    /// The reason as text. Batches store it, so it quotes no customer data.
     pub fn reason(self) -> &'static str {
         match self {
             Obstacle::InJourney => "already in the journey",
@@ -59,7 +58,7 @@ impl Obstacle {
 }
 
 impl Enrolment<'_> {
-    /// Returns the [`PlanPart::Enter`] of a member, and concerns none of their other executions.
+    /// Plans a member's entry as a [`PlanPart::Enter`]. Their other executions are not affected.
     ///
     /// The journey's `joins` rules for the audience apply, except for `per_day`. A journey without one starts in its first
     /// stage.

@@ -9,7 +9,8 @@ use jiff::tz::TimeZone;
 
 const SECOND: i64 = 1_000_000;
 
-/// The time that a signal's sender gave, if the journey compares such times. Exactly midnight stands for a whole day.
+/// The signal's event time, if the journey's re-entry mode is `after_exit`. Returns `None` for exactly midnight, which may mean
+/// any time that day.
 fn sent_at(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     let compares = matches!(compiled.reentry, Reentry::AfterExit { .. });
     let time = signal
@@ -29,7 +30,7 @@ fn sent_at(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     (!is_day).then_some(time)
 }
 
-/// The time to remember for a run that this signal has ended. A type that also starts the journey leaves none, because two
+/// The time to remember for a run that this signal has ended. Returns `None` for a type that also starts the journey, because two
 /// orders may arrive in either order.
 pub(crate) fn ending(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     sent_at(compiled, signal).filter(|_| !compiled.starts_on(&signal.kind))

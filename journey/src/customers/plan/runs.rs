@@ -25,7 +25,7 @@ pub(super) fn by_journey<'a>(
         }
     };
     for run in runs {
-        // Otherwise every receipt would list all the broadcasts that the customer has had.
+        // Skip ended broadcasts, or every receipt would list all the broadcasts that the customer has had.
         if run.is_active() || of_journey(&run.journey).is_none() || listening.contains(&run.journey)
         {
             add(&run.journey, Some(run));

@@ -47,7 +47,7 @@ pub struct Changes {
     pub change: CustomerChange,
     /// The effect on each execution concerned.
     pub parts: Vec<DecisionPart>,
-    /// The new states of those executions.
+    /// The new states of the executions in `parts`.
     pub executions: Vec<Arc<Execution>>,
     /// Whether the signal's time was in the future, and was taken to be now.
     pub time_ahead: bool,
@@ -58,7 +58,6 @@ pub struct Changes {
 }
 
 impl Changes {
-    /// No changes yet.
     pub fn new(customer: Arc<Customer>, moment: Moment) -> Changes {
         Changes {
             moment,
@@ -138,7 +137,7 @@ pub struct DecisionPart {
     /// Where the execution began, if it was adopted in a merge. The engine sets this when it stores the part.
     pub origin: Option<Box<Origin>>,
     pub events: Vec<Event>,
-    /// The fate of a part without events.
+    /// What happened to the input, if there are no events to derive that from.
     pub fate: Option<Fate>,
 }
 

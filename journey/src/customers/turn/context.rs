@@ -21,7 +21,7 @@ pub struct Context<'a> {
     pub catalog: &'a dyn Catalog,
     /// The customer key.
     pub key: &'a Identifier,
-    /// The record under that key, if there is one.
+    /// The customer's stored record, if there is one.
     pub record: Option<Record<'a>>,
     /// The time and the feature level.
     pub moment: Moment,
@@ -50,7 +50,7 @@ pub struct Record<'a> {
 pub enum Need {
     /// The customer's earlier signals, for audiences that the record has not seen.
     Fill,
-    /// A [summary](crate::activity::Summary) of their earlier signals, for watchers that the record has not seen.
+    /// A [summary](crate::activity::Summary) of the customer's earlier signals, for watchers that the record has not seen.
     Activity,
     /// The times of the signals that may have kept an imported execution active.
     Times(Times),
@@ -136,7 +136,8 @@ impl Context<'_> {
         if audiences.is_empty() {
             return !memberships.is_empty();
         }
-        // The sweep leaves a record unstamped if it is right as it is, so it can stay that way until something concerns it.
+        // The audience sweep does not rewrite a record whose memberships are unchanged, so the record can keep its old
+        // fingerprint until an input affects them.
         let concerns = |signal: &Signal| {
             let known_since = memberships.record().known_since.unwrap_or(record.last_at);
             audiences.may_concern(signal) || signal.time.is_some_and(|time| time < known_since)
@@ -181,8 +182,8 @@ impl Context<'_> {
         Ok(missing)
     }
 
-    /// Asks for the places that the planned entries still lack. The day's place comes first, because a place under `at_most`
-    /// is lost for good if the entry is then refused. After a refusal, the next plan may use another rule.
+    /// Requests the entry-cap reservations that the planned entries still lack. `per_day` comes first, because a reservation
+    /// under `at_most` is lost for good if the entry is then refused. After a refusal, the next plan may use another rule.
     pub(super) fn reserve(&self, planned: &[PlanPart], at: Time) -> Result<(), Need> {
         for part in planned {
             let PlanPart::Enter {

@@ -156,7 +156,8 @@ fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanP
     }
 }
 
-/// The signal as it waits for a journey, if it is an entry, is early for a run, or follows such a signal.
+/// Builds the queue item for a signal that must wait: it starts a run, is meant for a stage that a run has yet to reach, or
+/// follows such a signal.
 fn waiting(
     context: &Context<'_>,
     changes: &Changes,

@@ -22,9 +22,9 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub struct Question {
     pub execution: ExecutionKey,
-    /// Set if the input starts it.
+    /// Set if the input starts the execution.
     pub start: Option<Start>,
-    /// Whether the signal is for others, so that this execution only learns that the record has changed.
+    /// Whether the signal is for other executions, so that this execution only learns that the record has changed.
     pub touched: bool,
 }
 
@@ -175,16 +175,15 @@ pub(super) fn prepare(
 
 /// The version that an execution is migrated to.
 pub struct MigrationTarget {
-    /// Its definition.
     pub compiled: Arc<Compiled>,
-    /// The values that it takes from earlier signals.
+    /// The values that the new version takes from earlier signals.
     pub filled: Filled,
 }
 
 /// An execution's answer to a [`Question`].
 pub struct Decided {
     pub events: Vec<Event>,
-    /// Its state after them; `None` if it has not started.
+    /// The execution's state after the events; `None` if it has not started.
     pub after: Option<Arc<Execution>>,
 }
 

@@ -18,7 +18,6 @@ pub struct ExecutionKey {
 }
 
 impl ExecutionKey {
-    /// The key of a run.
     pub fn new(journey: String, instance: Option<String>, run: u32) -> ExecutionKey {
         ExecutionKey {
             journey,
@@ -27,7 +26,6 @@ impl ExecutionKey {
         }
     }
 
-    /// The key of an execution.
     pub fn of(state: &Execution) -> ExecutionKey {
         ExecutionKey::new(state.journey.clone(), state.instance.clone(), state.run)
     }

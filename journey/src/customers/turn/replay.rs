@@ -13,9 +13,9 @@ pub struct Replay {
     /// Timers that are due later keep waiting for more history.
     until: Option<Time>,
     only: Option<ExecutionKey>,
-    /// The executions that have been woken; `None` if none is to be.
+    /// The executions woken so far; `None` if this replay only fires timers.
     woken: Option<Vec<ExecutionKey>>,
-    /// The next event number of each execution when its last timer fired. One that is still there cannot be decided.
+    /// The next event number of each execution when its last timer fired. If the number has not advanced, the execution is stuck and is skipped.
     fired: Vec<(ExecutionKey, u64)>,
 }
 
@@ -24,7 +24,6 @@ pub struct Overdue {
     pub execution: ExecutionKey,
     /// The timer to fire; `None` to wake the execution with [`Input::Release`].
     pub timer: Option<Timer>,
-    /// The turn's moment.
     pub moment: Moment,
 }
 
@@ -76,7 +75,7 @@ impl Replay {
             self.fired.push((ExecutionKey::of(state), state.next));
             (state, Some(timer.clone()), Moment::replay(until, now))
         } else {
-            // An execution with a queue tries its conditions when that is released.
+            // Skip executions with queued inputs: they evaluate their conditions when the queue is released.
             let woken = self.woken.as_mut()?;
             let is_new = |e: &Execution| !woken.iter().any(|key| key.is(e));
             let state = all.find(|e| e.awaits_wake() && !e.has_waiting() && is_new(e))?;

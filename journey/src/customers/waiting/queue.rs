@@ -190,7 +190,7 @@ pub(crate) fn is_early(
         && !is_used(version, customer, run, waiting)
 }
 
-/// Whether a signal goes ahead of those that are early. An entry does not, unless it can also move a run.
+/// Whether a signal may overtake queued signals that are meant for a later stage. An entry signal may only if its type can also move a run.
 fn is_urgent(version: &Compiled, customer: &Customer, run: &Execution, waiting: &Waiting) -> bool {
     (waiting.entry.is_none() || version.moves_on(&waiting.signal.kind))
         && is_used(version, customer, run, waiting)
@@ -223,7 +223,7 @@ pub(crate) fn is_answered(version: &Compiled, customer: &Customer, run: &Executi
     })
 }
 
-/// The instance that a signal names. Without one, it is for all of them.
+/// The instance that a signal names; `None` if the signal applies to all instances.
 fn instance(version: &Compiled, customer: &Customer, waiting: &Waiting) -> Option<String> {
     match instance_of(version, customer, &waiting.signal, waiting.at) {
         Instance::Known(instance) => instance,

@@ -35,11 +35,11 @@ const PLACEHOLDERS: [Date; 4] = [
 /// Why a value cannot be used as a date.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unreadable {
-    /// It is in no known form, or is out of range.
+    /// The value is in no known form, or is out of range.
     NotADate,
-    /// Its form puts the day first in some countries, and the month in others.
+    /// The format puts the day first in some countries, and the month in others.
     Ambiguous,
-    /// It has only a month and a day.
+    /// The value has only a month and a day.
     NoYear,
 }
 
@@ -73,13 +73,12 @@ pub struct StoredDate {
 }
 
 impl StoredDate {
-    /// The day that it stands for in every zone, unless it has a time other than midnight. Many systems store days as
-    /// midnight.
+    /// The calendar day, if the time is exactly midnight, which is how many systems store a plain date.
     pub fn day(&self) -> Option<Date> {
         (self.local.time() == civil::Time::midnight()).then(|| self.local.date())
     }
 
-    /// Its moment. A local time is in `zone`, and a day stands for its first instant there.
+    /// Converts the date to an instant. A local time is in `zone`, and a day stands for its first instant there.
     ///
     /// # Errors
     /// It has no year, or is out of range.
@@ -91,7 +90,7 @@ impl StoredDate {
         self.instant.or_else(in_zone).ok_or(Unreadable::NotADate)
     }
 
-    /// Whether it is what a system writes when it has no date, such as `1900-01-01`.
+    /// Whether the date is what a system writes when it has no date, such as `1900-01-01`.
     pub fn is_placeholder(&self) -> bool {
         self.instant == Some(Time(0)) || PLACEHOLDERS.contains(&self.local.date())
     }

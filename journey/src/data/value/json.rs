@@ -161,7 +161,7 @@ impl<'de> Visitor<'de> for Level {
 }
 
 impl<'de> Deserialize<'de> for Value {
-    /// From a self-describing format; in JSON [`Value::from_json`] is stricter with whole numbers beyond 64 bits.
+    /// Reads any self-describing format. Unlike [`Value::from_json`], this does not reject every integer beyond 64 bits.
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Value, D::Error> {
         from.deserialize_any(Level(0))
     }
@@ -225,7 +225,7 @@ fn seconds(span: Span) -> String {
     format!("{sign}{whole}.{}s", decimals.trim_end_matches('0'))
 }
 
-/// RFC 4648, with padding.
+/// Encodes bytes as padded Base64 (RFC 4648).
 fn base64(bytes: &[u8]) -> String {
     const DIGITS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     let mut text = String::with_capacity(bytes.len().div_ceil(3) * 4);

@@ -34,7 +34,7 @@ impl DecisionBuilder<'_> {
         Ok(fitting)
     }
 
-    /// The entry that becomes satisfied through a signal that fits these entries, and the note to keep about it.
+    /// Returns the entry that a signal matching `fitting` newly satisfies, and an event that records the matches if the trigger repeats a type.
     pub(super) fn satisfy_entry(
         &self,
         transition: &Transition,

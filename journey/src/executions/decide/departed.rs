@@ -45,7 +45,7 @@ impl DecisionBuilder<'_> {
             return;
         };
         self.events.truncate(exit.events);
-        // An edit is not the customer's doing, so the run lapses and does not convert.
+        // An edit of the audience is not the customer's doing, so the run lapses and does not convert.
         (self.state, self.by_timer) = (exit.state, exit.is_redefined);
         let outcome = exit
             .outcome

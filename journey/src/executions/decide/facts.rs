@@ -152,7 +152,7 @@ impl DecisionBuilder<'_> {
     /// Records this decision's event time as that of the variable's value.
     fn note_since(&mut self, variable: &Variable) {
         let key = self.compiled.instance_key.as_ref();
-        // Within an instance its key never changes.
+        // A variable that copies the instance key never changes, so it needs no event time.
         let constant = key.is_some_and(|key| {
             let from = variable.from.as_ref();
             from.is_some_and(|from| from.source.trim() == key.source.trim())

@@ -81,8 +81,8 @@ impl DecisionBuilder<'_> {
         self.replay.is_some() && self.occurred < self.state.started.occurred
     }
 
-    /// Notes that the past has changed the customer. The execution does not react until it is woken or gets a live input,
-    /// because a later row may change them again.
+    /// Records that imported history has changed the customer. The execution does not react until it is woken or gets a live
+    /// input, because a later imported row may change the customer again.
     pub(super) fn leave_wake(&mut self) {
         let is_concerned =
             self.compiled.wakes_on_customer || self.changed || self.state.awaits_wake();
@@ -91,7 +91,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Removes that note, if the input is live. Returns whether there was one; the caller must then try the conditions.
+    /// Clears the marker set by `leave_wake`, if the input is live. Returns whether it was set; the caller must then evaluate the conditions.
     pub(super) fn take_wake(&mut self) -> bool {
         let wakes = self.replay.is_none() && self.state.awaits_wake();
         if wakes {
@@ -132,7 +132,7 @@ impl DecisionBuilder<'_> {
             }
             results += 1;
             self.action_result(action, 1, AttemptResult::Skipped { reason });
-            // Signals behind a hold would postpone this move, and a live one among them would then act on it.
+            // Move now. If the move waited behind held signals, a live signal among them would make it and run its actions.
             if self.unsettled && !self.state.is_ended() {
                 self.settle(None);
             }

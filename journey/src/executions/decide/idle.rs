@@ -140,7 +140,7 @@ impl<'a> DecisionBuilder<'a> {
         for way in self.idle_transitions() {
             let instance = self.state.instance.as_deref();
             let last = missed.last_active(self.compiled, way, instance);
-            // A rival with the same trigger has checked every signal since its period began.
+            // If the other customer's run has the same trigger, it has already checked every signal since its idle period began.
             let checked = rivals.iter().filter_map(|(rival, version)| {
                 let mut ways = stage_named(version, &rival.visit.stage)?.transitions.iter();
                 let same = ways.find(|w| is_same_trigger(w, way) && !rival.has_acted(&w.place))?;

@@ -24,7 +24,7 @@ enum Cause<'a> {
     Variable(&'a str),
     /// An expression could not be evaluated; holds the message after its opening backtick. Ends when it can be.
     Expression(&'a str),
-    /// Ends only with the visit or the execution, which also ends the previous two.
+    /// Ends only when the visit or the execution ends, which also clears `Variable` and `Expression` incidents.
     Other,
 }
 

@@ -1,4 +1,4 @@
-//! Decides what a merge of two customers does to one execution: it ends, or it takes over from those that end.
+//! Decides what a merge of two customers does to one execution: it ends, or it takes over from the executions that end.
 
 mod progress;
 
@@ -21,10 +21,11 @@ use crate::split::Assigned;
 use crate::task::cancellation_by_merge;
 use std::collections::BTreeMap;
 
-/// An execution that a merge ends, as it was before that.
+/// An execution that a merge ends, in its state before the merge.
 pub(crate) struct Predecessor<'a> {
     pub state: &'a Execution,
-    /// Whether it lost to the survivor. Otherwise an ending ended it, and it was about an earlier purchase.
+    /// True if the execution lost to the survivor. False if it ends because the other customer has finished the journey, so that
+    /// it concerns something earlier, such as a previous purchase.
     pub is_rival: bool,
 }
 
@@ -43,8 +44,8 @@ pub(crate) struct Merging<'a> {
 }
 
 impl Merging<'_> {
-    /// Ends an execution. No `leave` actions run, and its awaited tasks are cancelled. If there is a survivor, that one
-    /// credits its assignments.
+    /// Ends an execution. No `leave` actions run, and its awaited tasks are cancelled. Its experiment goals are credited here
+    /// only if no surviving execution inherits them.
     pub(crate) fn end(&self, state: &Execution, has_survivor: bool) -> Vec<Event> {
         let mut deciding =
             DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
@@ -64,7 +65,7 @@ impl Merging<'_> {
         deciding.finish()
     }
 
-    /// Lets an execution inherit from those that end, and then try its conditions on the merged customer.
+    /// Lets an execution inherit from the executions that the merge ends, and then try its conditions on the merged customer.
     pub(crate) fn survive(&self, state: &Execution, others: &[Predecessor<'_>]) -> Vec<Event> {
         let mut deciding =
             DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
@@ -120,7 +121,8 @@ impl DecisionBuilder<'_> {
                 patterns = self.inherit_progress(state, version);
             }
         }
-        // What an earlier purchase was waiting to hear concerns this run only if it happened after this run began.
+        // From a run that was not a rival, inherit only the queued signals that occurred after this run began. Older signals
+        // concern an earlier purchase.
         let earliest = (!other.is_rival).then_some(self.state.started.occurred);
         let mut signal_times = Vec::new();
         for signal in state.waiting.iter().filter(|s| s.time >= earliest) {
@@ -154,7 +156,7 @@ impl DecisionBuilder<'_> {
         self.emit(EventKind::Inherited(Box::new(inherited)));
     }
 
-    /// Whether an imported row links this run to one that predates both it and the row. The past does not act on it.
+    /// Whether an imported row from before this run's start merges it with an even older run. Such history must not affect this run.
     fn is_of_the_past(&self, other: &Execution) -> bool {
         self.is_before_start() && other.started.occurred <= self.occurred
     }

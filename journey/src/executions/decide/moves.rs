@@ -21,7 +21,7 @@ use crate::wait::Wait;
 pub(crate) struct MoveContext<'a> {
     /// The transition whose values are kept and whose actions run.
     pub transition: Option<&'a Transition>,
-    /// The signal that its expressions see.
+    /// The signal that the move's expressions see.
     pub signal: Option<&'a Signal>,
 }
 
@@ -400,8 +400,7 @@ impl DecisionBuilder<'_> {
                         }
                     }
                     Trigger::After(wait) => self.rearm_wait(visit, TimerKind::Delay, place, wait),
-                    // An absence is settled only once, by its signal or its timer. One with `after` is armed when that signal
-                    // arrives.
+                    // An absence is settled only once, by its signal or its timer. An absence with `after` is armed when that signal arrives.
                     Trigger::Absent { after, within, .. } => {
                         let settled = after.is_some() || self.state.patterns.contains_key(place);
                         if self.armed(place) || !settled {
@@ -499,7 +498,8 @@ impl DecisionBuilder<'_> {
 }
 
 impl<'a> DecisionBuilder<'a> {
-    /// Whether the conditions must be tried although nothing has changed. Earlier releases may have missed one that came true.
+    /// Whether a fired trigger is still waiting for its `when`. Conditions are then evaluated even if nothing has changed,
+    /// because earlier releases could miss a condition becoming true.
     pub(super) fn is_left_behind(&self) -> bool {
         let (base, scope) = (&self.compiled.base, self.scope(None));
         self.stage()

@@ -20,7 +20,7 @@ pub(super) fn describes_move(action: &Action) -> bool {
 }
 
 impl DecisionBuilder<'_> {
-    /// Call this right after the event of a move.
+    /// Records the previous stage and runs the `on_move` actions. Call this right after emitting `Moved`.
     pub(super) fn announce_move(&mut self, from: &str, signal: Option<&Signal>) {
         let compiled = self.compiled;
         if compiled.features.contains(&Feature::Owners) {

@@ -59,7 +59,7 @@ impl DecisionBuilder<'_> {
             if !sent.contains(&round) && self.wants(&reminder.place, reminder.when.as_ref(), round)
             {
                 sent.push(round);
-                // The note comes first, because it outdates every earlier action.
+                // Record the round before creating its actions, because actions older than that record count as outdated.
                 self.emit(Progress::Reminded(schedule.date, sent).note(&reminder.place));
                 self.owe_round(&reminder.actions, round);
             }

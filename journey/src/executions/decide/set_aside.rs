@@ -54,7 +54,7 @@ impl DecisionBuilder<'_> {
                 place,
                 round,
             } => self.timer(visit, place, round),
-            // An action that stayed pending would be sent again and again.
+            // Fail the action, or it would stay pending and be sent again and again.
             Input::ActionResult {
                 action, attempt, ..
             } if self.state.owed.iter().any(|owed| owed.number == action) => {
@@ -66,7 +66,7 @@ impl DecisionBuilder<'_> {
                     outcome,
                 });
             }
-            // Resuming tries the conditions again, and releases whatever is waiting.
+            // Other inputs need no record: resuming evaluates the conditions again and releases whatever is queued.
             _ => {}
         }
     }

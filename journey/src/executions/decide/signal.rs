@@ -29,7 +29,7 @@ impl DecisionBuilder<'_> {
                 kind: signal.kind.clone(),
                 reason: DROPS_SIGNALS.to_owned(),
             });
-            // Otherwise an active customer would count as inactive once the journey is activated again.
+            // A dropped signal still restarts `idle` triggers, or an active customer would count as inactive once the journey is reactivated.
             self.restart_idle(signal);
             return;
         }
@@ -50,7 +50,7 @@ impl DecisionBuilder<'_> {
     /// Queues a signal, or refuses it if the queue is full.
     pub(super) fn queue(&mut self, signal: &Signal) {
         self.enqueue(signal);
-        // The customer was active, whenever the signal is decided and even if there is no room for it.
+        // The signal counts as activity now, even if it is processed later or the queue is full.
         self.restart_idle(signal);
     }
 
@@ -87,7 +87,8 @@ impl DecisionBuilder<'_> {
         self.changed = false;
         self.by_timer = false;
         self.trace = signal.trace;
-        // While older rows await a wake, the customer's values are not final, so later rows do not act on them either.
+        // While the execution is waiting to be woken after an import, the customer's values are not final, so further imported
+        // rows must not act on them.
         self.customer_new = self.take_wake()
             || (self.compiled.wakes_on_customer
                 && tells_of_customer(self.compiled, signal)
@@ -130,7 +131,7 @@ impl DecisionBuilder<'_> {
     pub(crate) fn begin(&mut self, signal: &Signal) {
         self.ignores_departures = true;
         if self.waited {
-            // The signal was recorded before this timeline began, and a migration may need its values.
+            // Copy the signal into the timeline: it was recorded before the execution began, and a migration may need its values.
             self.emit(EventKind::SignalWaits(Box::new(signal.clone())));
             self.emit(EventKind::SignalTaken);
         }

@@ -37,7 +37,8 @@ pub fn skip(
         };
         match from.eval(&compiled.base, &scope(Some(signal))) {
             Err(Miss::Unknown(_)) => false,
-            // A value from a signal has its time noted even if it is the same.
+            // Only a variable that does not read the signal can be unaffected. A value from a signal has its event time recorded
+            // even if it is unchanged.
             Ok(value) if !from.uses("signal") => {
                 let value = fit(variable.kind, value, &compiled.base, state).ok();
                 let both = state.vars.get(&variable.name).zip(value);

@@ -29,7 +29,7 @@ impl DecisionBuilder<'_> {
         };
         let was_counted = stored.is_some_and(|stored| stored.counted)
             || self.state.experiments.iter().any(|e| e.split == split.name);
-        // Imported history runs no actions, so it says nothing about their effect.
+        // Imported history runs no actions, so it does not count in the experiment.
         let counted = !was_counted && self.replay.is_none();
         let target = (counted && self.has(Feature::ExperimentGoals))
             .then(|| self.target(compiled, self.occurred, signal));

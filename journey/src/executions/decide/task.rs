@@ -86,7 +86,7 @@ impl DecisionBuilder<'_> {
             return;
         }
         let first = self.events.first().map_or(u64::MAX, |event| event.number);
-        // A deadline that escalates and moves opens its task for the next stage.
+        // Keep a task that a deadline has just opened: if the deadline also moves the customer, the task belongs to the next stage.
         let just_escalated = |o: &Owed| {
             o.number >= first && matches!(Place::parse(&o.action.place).part, Part::Deadline(_))
         };

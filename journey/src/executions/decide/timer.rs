@@ -25,7 +25,7 @@ impl DecisionBuilder<'_> {
             return;
         };
         let stale = visit != 0 && visit != self.state.visit.number;
-        // History fires only replay timers, and nothing else fires those.
+        // Replay timers fire only while history is replayed, and ordinary timers only outside a replay.
         let foreign = timer.replay_at.is_some() != self.replay.is_some();
         if stale || foreign || timer.waits || self.at < timer.due {
             return;

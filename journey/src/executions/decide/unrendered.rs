@@ -171,7 +171,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Skips the rounds of an action that could not be rendered, because a later one has been.
+    /// Skips an action's earlier rounds that failed to render. Called once a later round has rendered.
     pub(super) fn skip_unrendered_rounds(&mut self, place: &str) {
         let rounds = self.state.failed.iter().filter(|f| is_round_at(f, place));
         for action in rounds.map(|failed| failed.number).collect::<Vec<_>>() {
@@ -180,7 +180,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Whether an action belongs to the current visit. Those of the move that began it do too.
+    /// Whether an action belongs to the current visit, or to the move that began the visit.
     fn is_of_this_visit(&self, action: &event::Action, context: &Unrendered) -> bool {
         let ways = self.compiled.stages.iter().flat_map(|s| &s.transitions);
         let mut moving = ways

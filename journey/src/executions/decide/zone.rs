@@ -18,7 +18,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// A timer's due time in the present zone, if both times are still ahead. A change of zone never fires a timer.
+    /// A timer's due time in the current time zone, if the old and new due times are both in the future. A change of zone never fires a timer.
     fn due_in_zone(&self, timer: &Timer) -> Option<Time> {
         let (wait, start) = self.wait_of(timer)?;
         // A later round of a repeat was computed from the round before it, whose time is no longer known.

@@ -26,7 +26,7 @@ pub struct Filled {
     pub vars: BTreeMap<String, Value>,
     /// The signals of the current visit that count towards each new or changed trigger, by its place.
     pub progress: BTreeMap<String, Vec<RecentSignal>>,
-    /// The notes of the `all` and `idle` triggers among those, by place.
+    /// The notes of the new or changed `all` and `idle` triggers, by place.
     pub notes: BTreeMap<String, Progress>,
 }
 
@@ -44,8 +44,8 @@ pub struct Backfill {
     /// Whether the timeline may lack signals from the time of this visit, because of a merge, an import or a refusal.
     has_gaps: bool,
     has_start: bool,
-    /// How many events are still missing from the timeline and from the current visit, once they have begun. Retention
-    /// deletes old signals even from an active execution.
+    /// How many events have yet to be seen, for the whole timeline and for the current visit; each is `None` until its first
+    /// event. Retention deletes old signals even from an active execution.
     missing: [Option<u64>; 2],
     /// The number of the execution's next event.
     end: u64,
@@ -150,7 +150,7 @@ impl Backfill {
     /// The timeline was incomplete, so the values could be wrong.
     pub fn finish(mut self) -> Result<Filled, Refusal> {
         let [has_all, has_visit] = self.missing.map(|missing| missing == Some(0));
-        // The customer's activity makes up for the signals that `idle` lacks.
+        // `idle` triggers don't need a complete timeline, because the customer's activity summary covers the missing signals.
         let is_idle = |place: &String| {
             transition_at(&self.new, place).is_some_and(|way| way.idle().is_some())
         };

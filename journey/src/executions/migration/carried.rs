@@ -13,13 +13,13 @@ use std::collections::BTreeMap;
 pub struct Carried {
     /// The version that defines the action.
     pub version: u32,
-    /// The visit during which the execution left that version.
+    /// The visit during which the execution left `version`.
     pub visit: u32,
-    /// That version's name for the stage of the visit.
+    /// The name that the visit's stage has in `version`.
     pub stage: String,
-    /// For the action of a reminder or repeat, the current place of that, if it still exists.
+    /// The current place of the reminder or repeat that created the action, if it still exists.
     pub reminder: Option<String>,
-    /// The current names of that version's stages, where they differ.
+    /// The current names of the stages of `version`, where they differ.
     pub stages: BTreeMap<String, String>,
 }
 
@@ -118,7 +118,7 @@ pub(crate) fn apply(state: &mut Execution, migrated: &Migrated) {
     for failed in &mut state.failed {
         if let Some(action) = migrated.actions.get(&failed.number) {
             failed.action.clone_from(action);
-            // One that was never rendered now belongs to the new version.
+            // An action that was never rendered now belongs to the new version.
             failed.carried.take_if(|_| failed.unrendered.is_some());
         }
     }

@@ -31,7 +31,7 @@ impl Versions<'_> {
                 Trigger::Any(_) => "on".to_owned(),
                 Trigger::All { .. } => "all".to_owned(),
                 Trigger::Sequence { .. } => "sequence".to_owned(),
-                // The timer of an absence says nothing about other signal types.
+                // `absent` and `idle` triggers are paired only if they watch the same signal types.
                 Trigger::Absent { kind, after, .. } => format!("absent {kind} {after:?}"),
                 Trigger::Idle { kinds, .. } => format!("idle {:?}", BTreeSet::from_iter(kinds)),
                 Trigger::After(_) => "after".to_owned(),
@@ -105,7 +105,7 @@ pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
         | (Trigger::Sequence { .. }, Trigger::Sequence { .. }) => {
             crate::graph::trigger(old) == crate::graph::trigger(new)
         }
-        // The period is a timer, which has its own rules.
+        // The period is not compared, because timers are migrated separately.
         (
             Trigger::Absent { kind, after, .. },
             Trigger::Absent {

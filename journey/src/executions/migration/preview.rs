@@ -11,24 +11,20 @@ use crate::place::{Part, Place};
 /// What a migration does to a timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TimerFate {
-    /// It keeps its due time.
+    /// The timer keeps its due time.
     Kept,
-    /// It gets another due time.
     Rescheduled,
-    /// It is new.
     Added,
-    /// It is new, but cannot be armed until a missing value arrives.
+    /// The timer is new, but cannot be armed until a missing value arrives.
     Unscheduled,
-    /// It is removed.
     Dropped,
 }
 
 /// One timer of a migrated execution.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TimerChange {
-    /// Its place in the new version or, if it is dropped, in the old one.
+    /// The timer's place in the new version or, if it is dropped, in the old one.
     pub place: String,
-    /// What happens to it.
     pub fate: TimerFate,
 }
 

@@ -39,7 +39,7 @@ impl Asking<'_> {
                     text,
                     "; no reminder is scheduled, because `{date}` is not set"
                 ),
-                // The incident explains it.
+                // The error is already reported as an incident.
                 Err(Miss::Error(_)) => Ok(()),
             };
         }

@@ -15,7 +15,7 @@ use crate::value::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Builder<'_> {
-    /// The actions of a list; `place` is the place of the list in the compiled journey.
+    /// Compiles a list of actions; `place` is the place of the list in the compiled journey.
     pub(super) fn actions(
         &mut self,
         place: Place<'_>,

@@ -89,7 +89,7 @@ impl Builder<'_> {
         }
     }
 
-    /// An expression over named fields of the customer. Times are armed again only when one of those changes.
+    /// Compiles an expression that may read only named fields of the customer, because dates are rescheduled only when such a field changes.
     fn customer_value(
         &mut self,
         written: &Condition,
@@ -117,7 +117,7 @@ impl Builder<'_> {
     }
 
     fn date_zone(&mut self, written: &Prose) -> Option<Zone> {
-        // The names of zones have no dots, and every field of the customer has one, or brackets.
+        // A dot or bracket marks an expression; a zone's name has neither.
         if !written.text.contains(['.', '[']) {
             let zone = self.read(Some(written), reading::zone_or_offset)?;
             return Some(Zone::Fixed(written.text.clone(), zone));

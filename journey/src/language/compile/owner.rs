@@ -9,7 +9,7 @@ use crate::feature::Feature;
 use crate::template::Template;
 
 impl Builder<'_> {
-    /// The owner is an expression, a fixed address, or a text with expressions in it.
+    /// Compiles `owner`, which is an expression, a fixed address, or a text with expressions in it.
     pub(super) fn owner(&mut self, written: &Prose) -> Option<Template> {
         self.features.insert(Feature::Owners);
         let text = written.text.trim();
@@ -75,7 +75,7 @@ impl Builder<'_> {
                 "this email is for the owner, but the journey has none",
                 "add one, as in `owner: customer.owner_email`",
             ),
-            // `owner` is then the name of a queue.
+            // If the journey has no owner, `owner` is just the name of a task queue.
             None => {}
         }
     }

@@ -55,7 +55,7 @@ impl Builder<'_> {
         })
     }
 
-    /// The date and zone are computed again whenever something changes, so they cannot depend on the moment.
+    /// Rejects `signal` and `now` in a reminder's date or zone, because these are recomputed whenever something changes.
     fn refuse_passing_values(&mut self, written: &Condition, expression: Option<&Expression>) {
         for name in ["signal", "now"] {
             if expression.is_some_and(|expression| expression.uses(name)) {

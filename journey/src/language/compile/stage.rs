@@ -224,7 +224,7 @@ impl Builder<'_> {
         acts && !self.problems.reported_at(&format!("{}.to", way.place.path))
     }
 
-    /// `where` tests a signal, so there must be one.
+    /// Rejects `where` on a transition whose trigger has no signal to test.
     fn tests_fit(&mut self, way: &definition::Transition, trigger: &Trigger) {
         let Some(where_) = &way.where_ else { return };
         if matches!(

@@ -24,7 +24,7 @@ pub(super) struct Texts {
     pub(super) has_literal_tags: bool,
     /// Whether the action being compiled is an email.
     pub(super) in_email: bool,
-    /// Whether it goes to another program, which may have tags of its own.
+    /// Whether the action being compiled goes to another program, which may have tags of its own.
     pub(super) has_receiver: bool,
     count: usize,
     bytes: usize,

@@ -104,7 +104,7 @@ impl Builder<'_> {
         }
     }
 
-    /// A misspelt topic would reach the people who have left the real one, so it is an error.
+    /// Checks that a topic exists. An unknown topic is an error, because messages on a misspelt topic would reach people who have opted out.
     fn use_topic(&mut self, name: &str, at: &Location) {
         self.features.insert(Feature::Topics);
         if let Some(policy) = &self.known.contact

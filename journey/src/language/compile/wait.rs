@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 const FORMS: &str = "one of: days, weeks, months, years; date; field; business; weekdays";
 
 impl Builder<'_> {
-    /// A wait in any form.
+    /// Compiles a wait in any form.
     pub(super) fn wait(&mut self, span: &Span) -> Option<Wait> {
         match span {
             Span::Exact(text) => {
@@ -311,7 +311,7 @@ impl Builder<'_> {
     }
 }
 
-/// A zone's name or offset has none of the characters that a path, call or string needs.
+/// Whether a `zone` is an expression. A zone's name or offset has no dots, brackets or quotes.
 pub(super) fn is_expression(zone: &Prose) -> bool {
     zone.text.contains(['.', '(', '[', '"', '\''])
 }
@@ -371,7 +371,7 @@ fn day_list(days: &[Prose]) -> String {
     days.join("/")
 }
 
-/// A short human-readable text.
+/// Describes a calendar wait in a few words.
 fn source(c: &Calendar) -> String {
     let mut parts = Vec::new();
     for (name, count) in [

@@ -9,7 +9,7 @@ const MOST: usize = 500;
 /// Where something is in the text.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Location {
-    /// `stages[2].transitions[0]`.
+    /// The path in the document, such as `stages[2].transitions[0]`.
     pub(crate) path: String,
     pub(crate) line: u32,
     pub(crate) column: u32,
@@ -188,7 +188,7 @@ pub(crate) struct Map<'n> {
 }
 
 impl<'n> Map<'n> {
-    /// Notes unknown and repeated keys.
+    /// Reads a node as a map, reporting unknown and duplicate keys.
     pub(crate) fn of(
         node: &'n Node,
         path: &'n str,
@@ -248,7 +248,7 @@ impl<'n> Map<'n> {
     }
 }
 
-/// Notes keys that appear more than once.
+/// Reports keys that appear more than once.
 pub(crate) fn repeated(entries: &[(Key, Node)], path: &str, problems: &mut Problems) {
     let mut seen = std::collections::BTreeSet::new();
     for (key, _) in entries {

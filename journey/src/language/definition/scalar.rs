@@ -22,7 +22,7 @@ pub(crate) struct Slug {
     pub(crate) place: Location,
 }
 
-/// A key of a map that is a name.
+/// A map key that must be a valid name.
 pub(crate) type Name = Slug;
 
 /// A signal type: `[A-Za-z0-9_.-]{1,128}`.
@@ -39,18 +39,18 @@ pub(crate) struct Condition {
     pub(crate) place: Location,
 }
 
-/// A whole number from 1.
+/// A positive integer.
 #[derive(Clone, Debug)]
 pub(crate) struct Count {
     pub(crate) number: u32,
 }
 
-/// A wait.
+/// The length or end of a wait, as written.
 #[derive(Debug)]
 pub(crate) enum Span {
-    /// `3d`.
+    /// A fixed duration, such as `3d`.
     Exact(Prose),
-    /// A map.
+    /// A wait written as a map, such as `{ days: 1 }`.
     Calendar(Box<Calendar>),
 }
 

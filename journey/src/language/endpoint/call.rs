@@ -177,7 +177,7 @@ pub fn record_of(definition: Option<&Definition>, action: &Action) -> Option<Vec
     }
     let needs_id = match action.kind {
         ActionKind::Update | ActionKind::Convert | ActionKind::Tag => false,
-        // Without an ID, each of these creates a different record.
+        // Without an ID, each `create` action makes a different record.
         ActionKind::Create => true,
         ActionKind::Webhook
         | ActionKind::Log

@@ -7,7 +7,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// The memory of a definition's distinct patterns, in bytes.
+/// The memory limit for a definition's distinct patterns, in bytes.
 const PATTERN_BYTES: usize = 32 << 20;
 /// The bytes of expressions that may be parsed for one definition. An output in a text can be parsed more than once.
 const SOURCE_BYTES: usize = 256 << 10;
@@ -21,7 +21,7 @@ struct Spent {
 
 #[derive(Clone, Default)]
 enum Allowance {
-    /// A single expression has limits of its own.
+    /// No definition is being parsed, so only the limits on a single expression apply.
     #[default]
     Unset,
     Waived,
@@ -87,7 +87,7 @@ pub(crate) fn shared<T>(work: impl FnOnce() -> T + Send) -> impl FnOnce() -> T +
     move || allowance.run(work)
 }
 
-/// Pays for an expression's text or a pattern's memory. Once a payment has failed, so does every later one.
+/// Charges an expression's text or a pattern's memory to the allowance. Once the allowance is exceeded, every later call fails too.
 pub(super) fn spend(source_bytes: usize, pattern_bytes: usize) -> Result<(), String> {
     let paid = with_spent(|spent| {
         spent.source_bytes += source_bytes;
@@ -123,7 +123,7 @@ mod tests {
     use crate::compile::{Journey, Known};
     use crate::marks::{Conditions, Sources};
 
-    /// Leaves 1 MiB, so that the test need not compile hundreds of patterns.
+    /// Whether parsing exceeds the allowance. Only 1 MiB of it is left, so that the test need not compile hundreds of patterns.
     fn is_refused(parse: impl FnOnce() -> bool) -> bool {
         let result = limited(|| {
             spend(0, PATTERN_BYTES - (1 << 20)).unwrap();

@@ -227,7 +227,7 @@ fn reads_zone(node: &Node) -> bool {
 }
 
 impl Expression {
-    /// The numbers that are written in it.
+    /// The numeric literals in the expression.
     pub(crate) fn numbers(&self) -> Vec<f64> {
         let (mut numbers, mut pending) = (Vec::new(), vec![&self.node]);
         while let Some(node) = pending.pop() {
@@ -240,7 +240,7 @@ impl Expression {
         numbers
     }
 
-    /// Whether its value may depend on the default time zone.
+    /// Whether the expression's value may depend on the default time zone.
     pub(crate) fn reads_zone(&self) -> bool {
         reads_zone(&self.node)
     }
@@ -271,7 +271,7 @@ impl Expression {
         Ok(read)
     }
 
-    /// The audiences that it asks about with `in_audience`.
+    /// The audiences that the expression asks about with `in_audience`.
     pub fn audiences(&self) -> &BTreeSet<String> {
         &self.found.audiences
     }

@@ -12,7 +12,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-/// A shorter list is walked without an index.
+/// The minimum length of a list for which an index is built.
 const INDEXED_FROM: usize = 16;
 /// The cost of adding an element to an index.
 const INDEXING_COST: u64 = 16;
@@ -22,7 +22,7 @@ const INDEXING_COST: u64 = 16;
 pub struct Batch {
     constants: &'static [&'static str],
     left: Cell<u64>,
-    /// By the segments of the list's path, followed by the field.
+    /// The indexes built so far, keyed by the segments of the list's path, followed by the field.
     indexes: RefCell<BTreeMap<Vec<String>, Index>>,
 }
 
@@ -106,7 +106,8 @@ impl Key {
 #[derive(Debug, Default)]
 struct Index {
     by_key: BTreeMap<Key, Vec<usize>>,
-    /// These are always evaluated, because their comparison may be unknown, an error, or that of `1.0` with `1`.
+    /// The elements without an indexable key. They are always evaluated, because their comparison may be unknown, an error, or
+    /// that of `1.0` with `1`.
     unkeyed: Vec<usize>,
 }
 

@@ -15,7 +15,7 @@ pub type Bindings<'a> = [(&'a str, &'a Value)];
 /// A function of one argument that a caller adds to the language.
 #[derive(Debug)]
 pub struct Decoder {
-    /// Its name in expressions.
+    /// The function's name in expressions.
     pub name: &'static str,
     /// Decodes text or bytes, or says what is wrong with them.
     pub decode: fn(&[u8]) -> Result<Value, DecodeError>,

@@ -99,7 +99,7 @@ impl Expression {
         }
     }
 
-    /// Stops reporting a name as one that the journey must provide.
+    /// Removes `name` from the facts and built-in names that the expression reports, because it is a Liquid variable.
     pub(crate) fn treat_as_variable(&mut self, name: &str) {
         let is_other = |path: &FactPath| path.0.first().is_none_or(|root| root != name);
         self.found.facts.retain(is_other);
@@ -112,7 +112,7 @@ impl Expression {
         self.node.appends_value(is_wanted)
     }
 
-    /// As [`Expression::eval`], with the steps that it took.
+    /// Like [`Expression::eval`], but also returns the number of steps taken.
     pub(crate) fn eval_counted(
         &self,
         base: &Base,

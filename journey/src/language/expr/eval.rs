@@ -130,7 +130,7 @@ impl<'a> Eval<'a> {
         }
     }
 
-    /// Evaluates an operand for which empty text has no meaning.
+    /// Evaluates an operand. In lenient mode, empty text counts as missing.
     fn filled(&mut self, node: &'a Node) -> Out<'a> {
         let value = self.eval(node)?;
         match self.is_lenient {
@@ -285,7 +285,7 @@ impl<'a> Eval<'a> {
         }
     }
 
-    /// `&&` (decided by false) and `||` (decided by true).
+    /// Evaluates `&&` or `||`. `decides` is the value that short-circuits: false for `&&`, true for `||`.
     fn logic(&mut self, operands: &'a [Node], decides: bool) -> Out<'a> {
         let mut miss = None;
         for operand in operands {

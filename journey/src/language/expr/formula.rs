@@ -27,7 +27,7 @@ impl Formula {
     /// # Errors
     /// The text is not an expression, or uses more than arithmetic.
     pub fn parse(source: &str) -> Result<Formula, Refused> {
-        // The parser would take the rest of the line for a comment.
+        // Reject `//`, which the parser would read as the start of a comment.
         if source.contains("//") {
             return Err(refused(ONLY_ARITHMETIC));
         }
@@ -92,7 +92,7 @@ impl Part {
     }
 }
 
-/// Amounts that cancel out, such as 0.3 - 0.1 - 0.2, give zero rather than a rounding error that could be a divisor.
+/// Adds two numbers. Amounts that cancel out, such as 0.3 - 0.1 - 0.2, give zero rather than a rounding error that could be a divisor.
 fn add(a: f64, b: f64) -> f64 {
     let sum = a + b;
     match sum.abs() < a.abs() * 1e-13 {

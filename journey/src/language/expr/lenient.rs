@@ -31,7 +31,7 @@ pub(super) fn spells(text: &Value, other: &Value) -> bool {
     }
 }
 
-/// Converts numeric text. An empty cell is missing, and any other value is left for the operator to judge.
+/// Converts numeric text. Blank text counts as missing, and any other value is left for the operator to judge.
 pub(super) fn number<'a>(node: &Node, value: Cow<'a, Value>) -> Out<'a> {
     match reading::number(&value) {
         Some(number) => Ok(Cow::Owned(number)),
@@ -43,7 +43,7 @@ pub(super) fn number<'a>(node: &Node, value: Cow<'a, Value>) -> Out<'a> {
     }
 }
 
-/// Treats an empty cell as missing.
+/// Treats a blank value, such as an empty CSV cell, as missing.
 pub(super) fn filled<'a>(node: &Node, value: Cow<'a, Value>) -> Out<'a> {
     match is_blank(&value) {
         true => Err(Miss::Unknown(vec![node.written()])),

@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// What one evaluation knows about the journey.
 pub(super) struct Journey {
     outline: Option<Arc<Outline>>,
-    /// Computed at most once, because it does not count towards the evaluation's cost.
+    /// The execution's owner. It is computed at most once, because it does not count towards the evaluation's cost.
     owner: OnceCell<Option<String>>,
 }
 

@@ -162,7 +162,7 @@ impl Lowering {
         Ok(Some(self.named(segments)))
     }
 
-    /// The node for a path, which is noted as mentioned.
+    /// Builds the node for a path, and records the path in `found`.
     pub(super) fn named(&mut self, mut segments: Vec<String>) -> Node {
         let root = Root::of(&segments[0]);
         let whole = FactPath(segments.clone());

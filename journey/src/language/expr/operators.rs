@@ -14,7 +14,7 @@ fn error(text: impl Into<String>) -> Miss {
 pub(super) fn order(left: &Value, right: &Value) -> Result<Ordering, Miss> {
     Ok(match (left, right) {
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
-        // Values are finite, so there is an order.
+        // Values are never NaN, so the comparison always succeeds.
         (Value::Double(a), Value::Double(b)) => a.partial_cmp(b).unwrap_or(Ordering::Equal),
         (Value::Int(a), Value::Double(b)) => whole_and_other(*a, *b),
         (Value::Double(a), Value::Int(b)) => whole_and_other(*b, *a).reverse(),

@@ -60,7 +60,8 @@ fn explain(pattern: &str, error: &BuildError) -> String {
     format!("`{pattern}` is not a valid regular expression: {reason}")
 }
 
-/// The outer error says that the definition's allowance has run out. A failed attempt costs time, so it counts too.
+/// Compiles a regex and charges it to the definition's allowance, even if compilation fails. The outer error means that the
+/// allowance has run out.
 fn build(pattern: &str, nesting: u32) -> Result<Result<Regex, BuildError>, String> {
     let limits = Regex::config()
         .nfa_size_limit(Some(MAX_BYTES))
@@ -140,7 +141,7 @@ fn translate_escape(rest: &mut &str, in_class: bool, out: &mut String) {
             out.push_str(&regex::escape(literal));
             *rest = after;
         }
-        // Literals in RE2, but word boundaries in the `regex` crate.
+        // `\<` and `\>` are literals in RE2, but word boundaries in the `regex` crate.
         '<' => out.push_str(r"\x3C"),
         '>' => out.push_str(r"\x3E"),
         '-' => out.push_str(r"\x2D"),

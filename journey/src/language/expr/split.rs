@@ -52,7 +52,7 @@ struct Mark {
     text: &'static [u8],
 }
 
-/// `&&`, `||`, `?`, and closing brackets, outside of texts and comments.
+/// Finds each `&&`, `||`, `?` and closing bracket outside strings and comments.
 fn marks(source: &str) -> Vec<Mark> {
     let bytes = source.as_bytes();
     let mut marks = Vec::new();

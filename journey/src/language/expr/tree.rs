@@ -12,7 +12,7 @@ pub(super) enum Node {
     Literal(Value),
     /// A name with constant fields: `signal.data.amount`, `Books.Invoice.Status`.
     Path(Path),
-    /// The variable of the macro around it.
+    /// The loop variable of the enclosing macro.
     Local,
     Select(Box<Node>, String),
     Index(Box<Node>, Box<Node>),
@@ -147,7 +147,7 @@ pub(super) enum Op {
     In,
 }
 
-/// `range.kind(x, filter, body)`.
+/// A macro call, written `range.kind(x, filter, body)`.
 #[derive(Debug)]
 pub(super) struct Macro {
     pub(super) kind: MacroKind,

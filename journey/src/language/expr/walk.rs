@@ -20,7 +20,7 @@ impl<'a> Eval<'a> {
             None => elements(self.eval(&call.range)?)?,
         };
         if self.batch.is_some() {
-            // An unaffordable list uses up the budget, so that listing it cannot be repeated for free.
+            // A list that exceeds the budget exhausts it, or the work of collecting its elements could be repeated for free.
             let cost = elements.len() / ELEMENTS_PER_STEP;
             self.charge(cost).inspect_err(|_| self.left = 0)?;
         } else if elements.len() > MAX_LIST {
@@ -100,7 +100,7 @@ struct Collected {
     count: usize,
     decided: bool,
     miss: Option<Miss>,
-    /// Paths already named, so that a thousand elements do not name one path a thousand times.
+    /// The missing paths so far. A set, so that a path is reported once however many elements lack it.
     named: BTreeSet<String>,
 }
 

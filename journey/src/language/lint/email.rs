@@ -90,7 +90,7 @@ fn missing_link(email: &Action, known: &Known) -> Option<(String, &'static str)>
         Body::Plain(_) | Body::List(_) | Body::Map(_) => None,
     };
     if let Some(template) = source("template") {
-        // A computed name usually chooses among quoted ones.
+        // A computed template name usually chooses among string literals, so check each literal.
         let mut names = template.split(['\'', '"']);
         let name = names.find(|name| known.without_unsubscribe.contains(*name))?;
         let remedy = "add `[Unsubscribe](unsubscribe:)` to the template or its layout";

@@ -6,11 +6,11 @@ use crate::definition::{self, Location, Problems};
 use crate::expr::Expression;
 
 const SIGNALS: [&str; 2] = ["email.opened", "email.clicked"];
-/// The fields of those signals that tell emails apart.
+/// The fields of open and click signals that tell emails apart.
 const FIELDS: [&str; 4] = ["journey", "place", "template", "url"];
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
-    // A journey that sends no email can only mean those of others.
+    // A journey that sends no email must be waiting for another journey's emails on purpose.
     if !compiled
         .actions()
         .any(|action| action.kind.goes_to(Destination::Relay))

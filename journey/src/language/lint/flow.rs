@@ -122,7 +122,7 @@ struct Quick {
     /// `None` for a group of a split.
     transition: Option<usize>,
     to: usize,
-    /// Whether it happens every time its stage is entered.
+    /// Whether the move happens every time its stage is entered.
     certain: bool,
 }
 

@@ -42,7 +42,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     }
 }
 
-/// A rule on one signal type that asks whether that type has happened.
+/// Warns if a rule calls `happened` on the very signal type that triggers it.
 fn own_signal(
     on: &[String],
     tests: [&Option<Expression>; 2],
@@ -61,7 +61,7 @@ fn own_signal(
     }
 }
 
-/// A condition without a trigger that waits for a period to run out. No timer evaluates it at that moment.
+/// Warns about a condition without a trigger that waits for a period to run out. No timer evaluates it at that moment.
 fn expiring(when: Option<&Expression>, place: &Location, problems: &mut Problems) {
     if when.is_some_and(Expression::turns_true_with_time) {
         problems.warning(

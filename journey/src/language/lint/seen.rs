@@ -210,7 +210,7 @@ impl<'a> Lint<'a> {
         }
     }
 
-    /// A field is looked up in the types of the rule that uses it. Outside a rule, any signal may bring it.
+    /// Checks that a field of `signal.data` has been received: in the signal types of the enclosing rule or, outside a rule, in any type.
     fn data(&self, path: &[String], place: &Location) -> Option<Finding> {
         let kinds = self.types_of_rule(place);
         let fields: Vec<&Fields> = if kinds.is_empty() {
@@ -275,7 +275,7 @@ fn below<'p>(path: &'p FactPath, kind: &str) -> Option<(String, &'p [String])> {
     (!segments.is_empty()).then(|| (object.to_owned(), segments))
 }
 
-/// The shortest start of a path that none of the lists has, and a similar path that one has.
+/// The shortest prefix of `path` that is in none of the lists, and a similar known path to suggest.
 fn missing(path: &[String], lists: &[&Fields]) -> Option<(String, Option<String>)> {
     if lists.iter().any(|fields| fields.incomplete) {
         return None;
@@ -288,7 +288,8 @@ fn missing(path: &[String], lists: &[&Fields]) -> Option<(String, Option<String>
     Some((missing, similar))
 }
 
-/// Stricter than `problem::nearest`: `order.paid` may well be meant even though only `order.placed` has arrived so far.
+/// Finds a known name of which `name` may be a typo. This is stricter than `problem::nearest`: `order.paid` may well be meant
+/// even though only `order.placed` has arrived so far.
 fn similar<'n>(name: &str, known: impl Iterator<Item = &'n String>) -> Option<&'n String> {
     let name = name.to_lowercase();
     let most = if name.len() < 6 { 1 } else { 2 };

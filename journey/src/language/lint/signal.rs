@@ -122,8 +122,8 @@ impl Signals<'_> {
         self.actions(actions, &way.actions, why);
     }
 
-    /// With `on`, the condition is tested only when the signal arrives. If it reads a fact or result that arrives later, the
-    /// signal is lost unless another transition takes it.
+    /// Warns about a signal that may arrive before its `when` is true. With `on`, the condition is tested only when the signal
+    /// arrives. If it reads a fact or result that arrives later, the signal is lost unless another transition takes it.
     fn moment(&mut self, written: &definition::Transition, way: &Transition, stage: &Stage) {
         let (Trigger::Any(kinds), Some(when), Some(_)) = (&way.trigger, &way.when, way.to) else {
             return;
@@ -152,7 +152,7 @@ impl Signals<'_> {
         );
     }
 
-    /// A pattern's condition may become true after its last signal.
+    /// Checks an `all` or `sequence` transition, whose `when` may become true after its last signal, with no signal in scope.
     fn pattern(&mut self, written: &definition::Transition, way: &Transition) {
         let Some(when) = &way.when else { return };
         let place = written.when.as_ref().map_or(&written.place, |w| &w.place);

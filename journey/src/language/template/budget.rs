@@ -9,7 +9,7 @@ const MESSAGE_BYTES: usize = 64 << 20;
 /// Output is copied about this many times, as it is assembled, encoded and sent.
 const OUTPUT_COPIES: usize = 4;
 
-/// The bytes that are left for one message, shared by all clones. Once a payment has failed, so does every later one.
+/// The bytes that are left for one message, shared by all clones. Once the budget is exceeded, every later charge fails too.
 #[derive(Clone, Debug)]
 pub struct Budget(Rc<Cell<Option<usize>>>);
 
@@ -24,7 +24,7 @@ impl Default for Budget {
 }
 
 impl Budget {
-    /// Pays for working memory, or for bytes that are read again.
+    /// Charges the budget for working memory, or for bytes that are read again.
     ///
     /// # Errors
     /// Too little is left.
@@ -34,7 +34,7 @@ impl Budget {
         left.map(drop).ok_or(OverBudget)
     }
 
-    /// Pays for bytes of output.
+    /// Charges the budget for bytes of output.
     ///
     /// # Errors
     /// Too little is left.

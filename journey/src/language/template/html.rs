@@ -80,7 +80,7 @@ impl<'a> Tag<'a> {
         rewritten
     }
 
-    /// Reads the tag at the start of `html`. One that is never closed takes the rest of the input.
+    /// Reads the tag at the start of `html`. A tag that is never closed takes the rest of the input.
     fn read(html: &'a str) -> Tag<'a> {
         let until = |from: usize, stop: &dyn Fn(char) -> bool| {
             html[from..].find(stop).map_or(html.len(), |n| from + n)

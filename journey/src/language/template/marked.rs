@@ -134,8 +134,8 @@ impl Marked {
         Ok(filled)
     }
 
-    /// Replaces each marker by what `put` returns for it. `put` also gets the result so far. Markdown can repeat a marker,
-    /// so every use of a value is paid for.
+    /// Replaces each marker with the result of `put`, which receives the output so far, the marker's value and the text after it.
+    /// Each replacement is charged to the budget, because converting Markdown can duplicate a marker.
     fn fill_in_context(
         &self,
         marked: &str,
@@ -170,7 +170,7 @@ impl Marked {
     ) -> Result<String, OverBudget> {
         self.fill_in_context(marked, |before, (value, after)| {
             let word = url::last_word(before);
-            // A joined value looks back from each of its parts too.
+            // Charge for rescanning the preceding word, and for the rescan before each part of a joined value.
             let parts = value.parts.as_deref().unwrap_or_default();
             self.budget
                 .spend(word.len() * URL_READS + parts.len() * value.text.len())?;
@@ -181,7 +181,7 @@ impl Marked {
         })
     }
 
-    /// The URL, and whether a value stands where its scheme is decided.
+    /// Fills in a URL's markers. Also returns whether a value could determine the URL's scheme.
     fn url(
         &self,
         marked: &str,

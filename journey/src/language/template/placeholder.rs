@@ -9,7 +9,7 @@ use crate::value::Value;
 pub(crate) struct Placeholder {
     /// The text between the braces.
     pub source: String,
-    /// Whether it ends with `| json`.
+    /// Whether the placeholder ends with `| json`.
     pub json: bool,
     first: Expression,
     fallbacks: Vec<Expression>,
@@ -110,7 +110,7 @@ pub(super) fn is_bare_name(source: &str) -> bool {
         .all(|c| c.is_alphanumeric() || c == '.' || c == '_')
 }
 
-/// `false` and `0` are not blank.
+/// Whether a value is null, whitespace, or an empty list or map. `false` and `0` are not blank.
 pub(super) fn is_blank(value: &Value) -> bool {
     match value {
         Value::Null => true,

@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 /// A joined text with more parts than this forgets them, and filters can no longer edit it as a link.
 const MAX_KEPT_PARTS: usize = 256;
-/// Stands for a URL up to the value of a parameter.
+/// A dummy URL prefix, used to encode a value as a query parameter.
 const PARAMETER: &str = "https:?";
-/// Stands for a URL up to a segment of its path.
+/// A dummy URL prefix, used to encode a value as a path segment.
 const SEGMENT: &str = "https://host/";
 
 /// The encodings that a template's filters have applied. They never exempt a value from escaping.
@@ -25,7 +25,7 @@ pub(super) struct Printed {
     pub encoded: Encoded,
     /// A joined text as a URL, with the values in it encoded.
     pub link: Option<String>,
-    /// What `link` was joined from. These have no parts of their own.
+    /// The fragments that `link` was joined from, flattened to one level.
     pub parts: Option<Arc<[Fragment]>>,
     /// Whether the value stands within a path segment or parameter of the text that it is a part of.
     pub is_component: bool,
@@ -154,7 +154,7 @@ fn ends_in_authority(text: &str) -> bool {
     }
 }
 
-/// Whether whatever follows a part is in the value of a URL parameter. `starts_in_one` says the same of the part itself.
+/// Whether `part` ends inside the value of a URL parameter. `starts_in_one` is whether it starts inside such a value.
 fn ends_in_parameter(part: &Fragment, starts_in_one: bool) -> bool {
     match part {
         Fragment::Text(text)

@@ -173,7 +173,7 @@ struct Span<'s> {
     braces: Option<&'s str>,
 }
 
-/// The last span has no braces. It contains any `{{` that is never closed.
+/// Splits a template after each `{{ … }}`. The last span has no braces. It contains any `{{` that is never closed.
 fn spans(source: &str) -> impl Iterator<Item = Span<'_>> {
     let span = |at: usize| {
         let rest = &source[at..];

@@ -31,7 +31,7 @@ pub fn is_link(url: &str) -> bool {
     split_scheme(url).is_some_and(|(scheme, _)| LINK_SCHEMES.contains(&scheme.as_str()))
 }
 
-/// Whether a URL that contains values may be used. `chosen`: a value stands where the scheme is decided.
+/// Whether a URL that contains values may be used. `chosen` is true if a value could determine the scheme.
 pub(super) fn is_allowed(url: &str, chosen: bool, image: bool) -> bool {
     let url = normalize(url).to_ascii_lowercase();
     if is_link(&url) || (image && IMAGE_PREFIXES.iter().any(|p| url.starts_with(p))) {

@@ -10,7 +10,7 @@ use jiff::tz::TimeZone;
 /// The `zone` and `weekdays` beside an `at`.
 #[derive(Debug)]
 pub(crate) struct DateOptions {
-    /// Describes them: ` on mon/tue in customer.time_zone`.
+    /// The options as text, such as ` on mon/tue in customer.time_zone`.
     pub(crate) source: String,
     /// The fixed zone, or the journey's.
     pub(crate) zone: TimeZone,
@@ -41,12 +41,12 @@ impl Transition {
         }
     }
 
-    /// The expression that gives the time zone of its `at`.
+    /// The expression that gives the time zone of the transition's `at`.
     pub(crate) fn date_zone(&self) -> Option<&Expression> {
         self.date_options.as_ref()?.local.zone.as_deref()
     }
 
-    /// Describes the `zone` and `weekdays` of its `at`; empty without them.
+    /// Describes the `zone` and `weekdays` of the transition's `at`; empty without them.
     pub(crate) fn date_suffix(&self) -> &str {
         self.date_options.as_ref().map_or("", |o| &o.source)
     }

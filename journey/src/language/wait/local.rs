@@ -10,7 +10,7 @@ use jiff::tz::TimeZone;
 /// A wait's own time zone expression and weekdays.
 #[derive(Debug, Default)]
 pub(crate) struct Local {
-    /// Gives the time zone. The wait's fixed zone is the fallback.
+    /// The expression for the time zone. The wait's fixed zone is the fallback.
     pub(crate) zone: Option<Box<Expression>>,
     /// The days on which the wait may end. Monday is 0, and at least one is set.
     pub(crate) weekdays: Option<[bool; 7]>,

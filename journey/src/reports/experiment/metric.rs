@@ -33,7 +33,7 @@ impl Sample {
         self.customers
     }
 
-    /// The sum of their amounts.
+    /// The sum of the customers' amounts.
     pub fn total(&self) -> f64 {
         self.total
     }

@@ -122,7 +122,7 @@ impl<'de> Visitor<'de> for Level<'_> {
 }
 
 impl Level<'_> {
-    /// The last of two equal keys counts, even if it has no usable value.
+    /// Clears the field, because the last of two duplicate keys wins even if it has no usable value.
     fn visit_nothing(mut self) {
         self.write(&"");
     }

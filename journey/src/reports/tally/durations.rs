@@ -17,14 +17,14 @@ impl Durations {
         self.all.len()
     }
 
-    /// Their sum in seconds.
+    /// The total duration in seconds.
     pub fn sum(&self) -> f64 {
-        // In whole microseconds first, so that the sum does not depend on the order.
+        // Add whole microseconds first, so that the sum does not depend on the order.
         let sum: i128 = self.all.iter().map(|s| i128::from(s.0)).sum();
         sum as f64 / 1e6
     }
 
-    /// Their mean in seconds; `None` when there are none.
+    /// The mean duration in seconds, or `None` if empty.
     pub fn mean(&self) -> Option<f64> {
         let count = self.all.len();
         if count == 0 {

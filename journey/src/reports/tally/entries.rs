@@ -10,7 +10,7 @@ pub struct EntryTally {
     pub waiting: u64,
     /// The catalog position of the last hold that refused an entry.
     pub hold: u64,
-    /// The entries that it refused.
+    /// The number of entries refused during `hold`.
     pub refused: u64,
 }
 

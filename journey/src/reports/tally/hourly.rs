@@ -37,7 +37,7 @@ pub struct HourCounts {
 /// The counts of one journey.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JourneyHours {
-    /// By hours since 1970. Hours without activity are omitted.
+    /// The counts, keyed by hours since 1970. Hours without activity are omitted.
     pub hours: BTreeMap<i64, HourCounts>,
     /// Messages of any kind that imported history skipped.
     pub imported: u64,
@@ -50,11 +50,11 @@ pub struct JourneyHours {
 pub struct Hourly {
     /// Activity up to this time was not counted. `None` until counting starts.
     pub since: Option<Time>,
-    /// By workspace and journey.
+    /// The counts by workspace and journey.
     pub journeys: BTreeMap<(String, String), JourneyHours>,
 }
 
-/// Something to count.
+/// An entry, exit or message event to add to the hourly counts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Occurrence {
     journey: String,

@@ -96,7 +96,7 @@ pub struct Engagement {
     pub opted_out: bool,
     /// Whether this is a provider's first report that a broadcast's email bounced.
     pub bounced: bool,
-    /// Whether this is its first report of a complaint about one.
+    /// Whether this is a provider's first report of a spam complaint about a broadcast's email.
     pub complained: bool,
 }
 
@@ -233,7 +233,7 @@ impl<D: Distribution> Tally<D> {
     }
 }
 
-/// Whether a command's events skip an action. A pending one is first given up, which is not a real failure.
+/// Whether a command's events skip an action. Skipping a pending action first marks it as failed, which is not a real failure.
 pub fn skips_action(events: &[Event], number: u64) -> bool {
     events
         .iter()

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 /// The counts of one split.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SplitTally {
-    /// By group name.
+    /// The counts for each group, by name.
     pub groups: BTreeMap<String, GroupTally>,
     /// Merges of two customers who were in different groups.
     pub merges_across: u64,
@@ -21,7 +21,7 @@ pub struct SplitTally {
 pub struct GroupTally {
     /// Customers who were first assigned to the group.
     pub customers: u64,
-    /// Those who reached the goal in time.
+    /// Customers who reached the goal in time.
     pub goals: u64,
     /// The part of `customers` whose assignments have their own goal, which began with feature level 9.
     pub targeted: u64,

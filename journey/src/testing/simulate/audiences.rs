@@ -96,7 +96,7 @@ impl Simulation<'_> {
 
     /// Brings a record up to date with the definitions and the clock.
     pub(super) fn catch_up(&mut self, key: &Identifier) {
-        // Only commands are refused.
+        // This cannot fail, because only commands can be refused.
         let _ = self.input(key, Input::CatchUp { force: true });
     }
 

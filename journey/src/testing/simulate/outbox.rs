@@ -23,13 +23,13 @@ pub struct Message {
     pub execution: Key,
     /// The action's number.
     pub number: u64,
-    /// When it was sent or withdrawn.
+    /// When the message was sent or withdrawn.
     pub at: Time,
-    /// The action, with the recipient that it had then.
+    /// The action, with the recipient that it had when it was sent or withdrawn.
     pub action: Action,
-    /// Whom it is for.
+    /// Whom the message is for.
     pub audience: Audience,
-    /// Why it was not sent; `None` if it was.
+    /// Why the message was not sent; `None` if it was.
     pub withdrawn: Option<String>,
 }
 
@@ -128,7 +128,7 @@ impl Simulation<'_> {
         })
     }
 
-    /// Has the next delivery check a customer's messages.
+    /// Schedules a check of the customer's pending messages for the current time.
     pub(super) fn check_messages(&mut self, customer: &Identifier) {
         let now = self.now();
         if let Some(outbox) = &mut self.outbox {

@@ -38,7 +38,7 @@ impl Key {
         key
     }
 
-    /// Its id in a workspace.
+    /// The execution's ID in a workspace.
     pub fn id(&self, workspace: &str) -> ExecutionId {
         ExecutionId::new(
             workspace,
@@ -93,10 +93,10 @@ impl PartOutcome {
 pub struct Notice {
     /// The customer's key.
     pub customer: Identifier,
-    /// When it was processed.
+    /// When the notice was processed.
     pub at: Time,
     pub signal: Signal,
-    /// Its fate in each execution that it concerned.
+    /// The notice's result in each execution that it concerned.
     pub parts: Vec<PartOutcome>,
 }
 

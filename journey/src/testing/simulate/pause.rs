@@ -24,7 +24,7 @@ impl Simulation<'_> {
             .executions()
             .filter(|e| e.journey == journey && !e.is_ended());
         for key in Vec::from_iter(running.map(Key::of)) {
-            // Only commands are refused.
+            // This cannot fail, because only commands can be refused.
             let _ = self.input(&key.customer, Input::Release(&key.slot()));
         }
         for customer in Vec::from_iter(self.customers.keys().cloned()) {

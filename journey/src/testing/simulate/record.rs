@@ -18,12 +18,12 @@ pub(super) struct SimulatedCustomer {
     pub executions: BTreeMap<ExecutionKey, Arc<Execution>>,
     /// The executions that a server would keep in memory, in the same order.
     pub unsettled: Vec<Arc<Execution>>,
-    /// Its time in [`Simulation::wakes`].
+    /// The time at which the customer is scheduled in [`Simulation::wakes`].
     pub wake: Option<Time>,
-    /// The first and last time of every type of signal that it has recorded.
+    /// The first and last time of each signal type recorded for the customer.
     pub activity: Activity,
     receipts: BTreeMap<u128, Vec<PartOutcome>>,
-    /// Its signals and when they occurred, if timelines are kept.
+    /// The customer's signals and when they occurred, if timelines are kept.
     signals: Vec<(Time, Signal)>,
 }
 

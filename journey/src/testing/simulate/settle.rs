@@ -129,7 +129,7 @@ impl Simulation<'_> {
                 attempt: 1,
                 result: &result,
             };
-            // An imported action is already settled, and so may its execution be.
+            // Ignore a refusal: an action from imported history is already settled, and its execution may have ended.
             let _ = self.turn(&customer, input, Moment::now(self.now()));
         }
     }

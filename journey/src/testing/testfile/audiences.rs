@@ -11,10 +11,10 @@ use crate::value::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Where a test file finds what it does not contain.
+/// The source of the audiences and files that a test file refers to.
 #[derive(Clone, Copy)]
 pub(super) enum Supply<'a> {
-    /// Other files, and audiences that all its tests use.
+    /// A loader for other files, and the audiences that every test uses.
     Files(Load<'a>, &'a [Arc<Audience>]),
     /// A workspace's audiences. Only those that the journey or the tests name are used, and they replace audience files.
     Workspace(&'a [Arc<Audience>]),

@@ -160,7 +160,7 @@ impl TestRun<'_> {
         })
     }
 
-    /// Variables, facts and kept values, by name.
+    /// Compares the expected variables, facts and kept values with the execution's, and describes each difference.
     fn values(&self, expect: &Expect, state: Option<&Execution>) -> Result<Vec<String>, String> {
         let mut wrong = Vec::new();
         let mut compare = |what: &str,

@@ -150,7 +150,7 @@ pub(super) struct Migrate {
     expecting = "expected a kind, place, subject, template or address, or a map with `action`, `subject`, `template` and `to`"
 )]
 pub(super) enum ExpectedMessage {
-    /// Its kind, place, subject, template or recipient.
+    /// Matches the message's kind, place, subject, template or recipient.
     Any(String),
     Each {
         #[serde(skip_serializing_if = "Option::is_none")]

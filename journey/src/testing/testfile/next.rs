@@ -34,15 +34,15 @@ pub struct Next {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NextSignal {
     pub kind: String,
-    /// The stages that it may lead to, in order of precedence.
+    /// The stages that the signal may lead to, in order of precedence.
     pub to: Vec<String>,
-    /// Example data that satisfies its conditions, as far as that can be inferred.
+    /// Example data that satisfies the conditions on the signal, as far as that can be inferred.
     pub data: BTreeMap<String, Value>,
-    /// Example attributes, inferred in the same way.
+    /// Example attributes that satisfy the conditions on the customer, as far as that can be inferred.
     pub attributes: BTreeMap<String, Value>,
-    /// An entry rule takes it.
+    /// Whether the signal triggers an entry rule.
     pub starts: bool,
-    /// An exit rule takes it.
+    /// Whether the signal triggers an exit rule.
     pub ends: bool,
 }
 

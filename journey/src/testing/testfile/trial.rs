@@ -26,7 +26,7 @@ pub const TRIED_BYTES: usize = 4 * 1024 * 1024;
 /// The results of a trial. `S` is the caller's representation of a step.
 #[derive(Clone, Debug)]
 pub struct Trial<S> {
-    /// One for every test, in order.
+    /// The result of each test, in order.
     pub tests: Vec<TriedTest<S>>,
     /// Errors in the test file. A test stops at its first error.
     pub problems: Vec<Problem>,
@@ -49,7 +49,7 @@ pub struct TriedTest<S> {
 #[derive(Debug)]
 pub struct TriedStep<'a> {
     pub line: u32,
-    /// The clock after it.
+    /// The clock after the step.
     pub at: Time,
     /// The signal's receipt, as one word per execution.
     pub receipt: Option<&'a str>,
@@ -72,11 +72,10 @@ pub struct TriedStep<'a> {
 #[derive(Clone, Debug, PartialEq)]
 pub struct TrialDecision {
     pub cause: Cause,
-    /// When it was decided.
+    /// The processing time.
     pub at: Time,
     /// The event time.
     pub occurred: Time,
-    /// The events.
     pub parts: Vec<(Key, Vec<Event>)>,
 }
 
@@ -85,7 +84,7 @@ pub struct TrialDecision {
 pub enum Cause {
     Signal(Box<Signal>),
     Timer {
-        /// The visit it belongs to; 0 for the execution's own.
+        /// The visit that the timer belongs to; 0 for a timer of the whole execution.
         visit: u32,
         place: String,
         round: u32,

@@ -8,7 +8,7 @@ use std::fmt::Write;
 /// Names and values in the order in which they are written.
 pub(super) type Fields = Vec<(&'static str, Json)>;
 
-/// Starts a file with the settings of the one that has this text.
+/// Starts a new test file with the top-level settings of the file in `text`.
 pub(super) fn begin(text: &str) -> String {
     let mut out = String::new();
     let file = serde_saphyr::from_str::<BTreeMap<String, Json>>(text);
@@ -131,7 +131,7 @@ fn texts(map: &BTreeMap<String, String>) -> Json {
     Json::Object(texts.collect())
 }
 
-/// A value in one line.
+/// Formats a value on one line, in YAML flow style.
 fn flow(value: &Json) -> String {
     match value {
         Json::String(text) => scalar(text),

@@ -88,7 +88,7 @@ impl DecisionBuilder<'_> {
         seen.iter().take_while(is_in_time).copied().collect()
     }
 
-    /// Cuts the note of an `all` trigger to this visit's own signals, so that it is not applied to inherited ones.
+    /// Truncates an `all` trigger's recorded matches to this visit's own signals, so that stale matches are not attributed to inherited signals.
     fn shorten_note(&mut self, place: &str, own: usize, inherits: bool) {
         if let Some(Progress::Matched(noted)) = self.state.progress(place)
             && inherits

@@ -103,7 +103,7 @@ impl<'a> Timed<'a> {
 }
 
 impl Transfer {
-    /// `scope` has the values that were filled in for the new version.
+    /// Computes the execution's timers and patterns on the new version. `scope` has the values that were filled in for the new version.
     pub(super) fn of(
         versions: Versions<'_>,
         before: &Execution,
@@ -123,7 +123,8 @@ impl Transfer {
         let ways = old.transitions.iter();
         let begun = ways.filter_map(|way| Some((way, before.patterns.get(&way.place)?.as_slice())));
         for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
-            // Any trigger of the stage may have inherited a signal that this one needs, not only its counterpart.
+            // Signals inherited in a merge are not in the replayed timeline. Look for them in the progress of all the old stage's
+            // triggers, not only in this trigger's counterpart.
             let replayed = filled.progress.get(&new.place).map(|replayed| {
                 let add = |progress: Vec<_>, other| with_inherited(&progress, new, other);
                 begun.clone().fold(replayed.clone(), add)
@@ -196,7 +197,7 @@ impl<'a> Mover<'a> {
         }
     }
 
-    /// `replayed` is the rebuilt progress of a trigger that has changed.
+    /// Transfers a transition's timer and progress. `replayed` is the rebuilt progress of a trigger that has changed.
     fn transition(
         &mut self,
         old: Option<&Transition>,
@@ -222,7 +223,7 @@ impl<'a> Mover<'a> {
             progress => progress,
         };
         let keeps_pattern = match (&new.trigger, Timed::of(new)) {
-            // This absence starts with a signal, so only a replayed one can start it now.
+            // This absence period starts with a signal, so it runs only if it was already pending or the replay found that signal.
             (Trigger::Absent { after: Some(_), .. }, Some(timed)) => {
                 let start = seen.last().filter(|signal| signal.step == 0);
                 match (progress, start) {
@@ -257,7 +258,7 @@ impl<'a> Mover<'a> {
         }
     }
 
-    /// `old` is the same trigger in the old version. Without one, the latest activity comes from the backfill.
+    /// Transfers an `idle` timer. The latest activity comes from `old`, the same trigger in the old version, or else from the backfill.
     fn idle(&mut self, old: Option<&Transition>, new: &Transition) {
         let visit = &self.before.visit;
         let active = match old {
@@ -292,7 +293,7 @@ impl<'a> Mover<'a> {
         let (base, now) = (&self.versions.new.base, self.scope.now);
         let recompute = self.versions.migration.recompute;
         let computed = new.due(start, base, &self.scope);
-        // Nothing computes the other times again.
+        // Only these waits are ever recomputed, so only they need a pin to keep their due time.
         let needs_pin = new.follows_data()
             || new.follows_zone()
             || matches!(new.kind, TimerKind::Delay | TimerKind::Absent);
@@ -347,7 +348,7 @@ impl<'a> Mover<'a> {
             self.count_rounds_from(new, start);
             return;
         };
-        // Without a timer, the repeat is used up.
+        // A repeat without a pending timer has no rounds left.
         let timer = self.timer(&old.place);
         let Some(timer) = timer.filter(|t| new.at_most.is_none_or(|most| t.round <= most)) else {
             return;

@@ -38,7 +38,7 @@ fn hostile_texts_are_refused_fast() {
         "\"\\".repeat(MAX_SOURCE / 2),
     ];
     for text in [terms, columns, macros].iter().chain(&worst) {
-        // `Expression::parse` does the same, but its thread's time could not be read.
+        // Parse on our own thread, because the CPU time of the thread that `Expression::parse` spawns cannot be read.
         let timed = on_large_stack(|| {
             let began = cpu_time();
             (Expression::read(text), cpu_time().saturating_sub(began))

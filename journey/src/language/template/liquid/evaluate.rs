@@ -146,7 +146,7 @@ impl Datum {
 }
 
 impl Renderer<'_> {
-    /// Pays for a copy of a value, and checks that there is room to filter or print it.
+    /// Charges the budget for copying a value, and checks that there is room to filter or print it.
     fn pay_for(&mut self, datum: &Datum) -> Result<(), String> {
         let weight = datum.weight();
         self.charge(weight)?;

@@ -28,9 +28,9 @@ type Apply = fn(&Arguments<'_>) -> Filtered;
 #[derive(Debug)]
 pub(super) struct Filter {
     pub name: &'static str,
-    /// Its parameters, with optional ones in brackets.
+    /// The filter's parameters, with optional ones in brackets.
     parameters: &'static [&'static str],
-    /// `None` for `default`, which evaluates its argument only if it is needed.
+    /// The filter's implementation; `None` for `default`, which evaluates its argument only if it is needed.
     pub apply: Option<Apply>,
 }
 
@@ -93,7 +93,7 @@ impl Arguments<'_> {
 }
 
 impl Filter {
-    /// The name of its named argument.
+    /// The name of the filter's keyword argument, if it has one.
     pub fn option(&self) -> Option<&'static str> {
         match self.name {
             "default" => Some("allow_false"),
@@ -137,7 +137,7 @@ pub(super) fn find(name: &str) -> Result<&'static Filter, String> {
     })
 }
 
-/// Checks the number of arguments, and those whose values are already known.
+/// Checks the number of arguments, and the values of literal arguments.
 pub(super) fn check(call: &Call) -> Result<(), String> {
     let Filter {
         name, parameters, ..
@@ -182,7 +182,7 @@ fn string(text: impl Into<String>) -> Filtered {
     check_size(text.len()).map(|()| Value::String(text))
 }
 
-/// Filters that can multiply their input call this before they allocate.
+/// Fails if a result would exceed the size limit. Filters that can multiply their input call this before they allocate.
 fn check_size(bytes: usize) -> Result<(), String> {
     match bytes > MAX_VALUES {
         true => Err(format!("would produce more than {MAX_VALUES} bytes")),

@@ -81,7 +81,7 @@ struct Lexer<'s> {
     tokens: Vec<Token<'s>>,
 }
 
-/// Without `whitespace_control`, the hyphen in `{{-x}}` is a minus sign.
+/// Splits a template into tokens. Without `whitespace_control`, the hyphen in `{{-x}}` is a minus sign.
 pub(super) fn tokens(source: &str, whitespace_control: bool) -> Result<Vec<Token<'_>>, Mistake> {
     let mut lexer = Lexer {
         source,

@@ -50,7 +50,7 @@ impl<'a> Renderer<'a> {
         if !values::is_truthy(&value) {
             return Ok(());
         }
-        // Unlike `for`, this tag reads `nil` as 0.
+        // Unlike `for`, `tablerow` reads `nil` as 0.
         let mut option = |name, given: Option<&Operand>| {
             self.option(name, given, values::leading_integer)
                 .map(|number| number.or(given.map(|_| 0)))
@@ -85,7 +85,7 @@ impl<'a> Renderer<'a> {
         self.write("</tr>\n")
     }
 
-    /// A loop visits a text once, as a plain value.
+    /// Evaluates a loop's collection. A loop treats a string as one plain value, so the values in a joined link can no longer be encoded.
     fn collection(&mut self, each: &Loop) -> Result<Datum, String> {
         let mut datum = self.operand(&each.collection)?;
         if datum.link().is_some() {

@@ -94,7 +94,7 @@ impl Search<'_> {
         found
     }
 
-    /// Adds the values whose presence the condition tests to `optional`.
+    /// Returns a condition's unmet needs, and adds the values whose presence the condition tests to `optional`.
     fn condition(&self, condition: &Condition, optional: &mut Vec<String>) -> Vec<String> {
         match condition {
             Condition::Value(tested)

@@ -25,7 +25,7 @@ const BUILT_IN: [&str; 7] = [
 pub(super) struct Operands<'s> {
     /// The variables that the text sets anywhere.
     pub declared: BTreeSet<&'s str>,
-    /// The variables that it sets before this point.
+    /// The variables that the text sets before this point.
     pub assigned: BTreeSet<&'s str>,
     /// The variables of the enclosing loops, and those that the caller provides.
     pub bound: Vec<&'s str>,
@@ -41,7 +41,8 @@ impl Operands<'_> {
         self.declared.contains(name) || self.bound.contains(&name)
     }
 
-    /// Whether a name can only be a variable. Until it is assigned, `order` in `order.total` may still start a fact.
+    /// Whether `name` is certainly a Liquid variable, so that the journey's data need not be searched for it. In a path such as
+    /// `order.total`, that holds only once `order` has been assigned or bound; until then, the path may name a fact.
     fn hides_global(&self, name: &str, stands_alone: bool) -> bool {
         let names = if stands_alone {
             &self.declared
@@ -277,7 +278,8 @@ impl Operands<'_> {
         })))
     }
 
-    /// Has the journey's evaluator read the fixed start of a path.
+    /// Registers expressions that look up a path's constant prefix in the journey's data. Returns each expression's index and the
+    /// number of steps that it covers.
     fn globals(&mut self, root: &str, steps: &[PathStep]) -> Vec<(usize, usize)> {
         let mut names = vec![root.to_owned()];
         names.extend(steps.iter().map_while(|step| match step {
@@ -294,7 +296,7 @@ impl Operands<'_> {
         };
         let computed =
             (shortest..names.len()).find(|at| COMPUTED_MEMBERS.contains(&names[*at].as_str()));
-        // Facts are stored by their whole path, and `Shop.Shirt.size` may be one.
+        // Facts are stored by their whole path, and `Shop.Shirt.size` may be a fact rather than the size of `Shop.Shirt`.
         let whole = (computed.is_none() || !BUILT_IN.contains(&root)).then_some(names.len());
         let mut globals = Vec::new();
         for length in whole.into_iter().chain(computed) {

@@ -259,7 +259,7 @@ impl<'a> Renderer<'a> {
     }
 
     fn assign(&mut self, name: &'a str, mut datum: Datum) {
-        // `{% assign total = total | plus: 1 %}` may start from nothing.
+        // In `{% assign total = total | plus: 1 %}`, an unset `total` does not count as a missing value.
         if datum.value != Value::Null {
             datum.origin.missing.remove(name);
         }
@@ -280,7 +280,7 @@ impl<'a> Renderer<'a> {
         Ok((Datum::new(value, origin, Some(fragments)), flow))
     }
 
-    /// As in Liquid, a branch runs once for every value that matches.
+    /// Runs a `case` tag. As in Liquid, a branch runs once for every value that matches.
     fn case(
         &mut self,
         subject: &Operand,

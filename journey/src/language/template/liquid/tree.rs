@@ -16,7 +16,7 @@ pub(in crate::language::template) struct Program {
     pub tested: BTreeSet<usize>,
     /// The text without its comments, and with each tag and output as a value.
     pub written: Vec<Fragment>,
-    /// The names of the filters that it uses.
+    /// The names of the filters that the template uses.
     pub filters: Vec<&'static str>,
 }
 
@@ -27,9 +27,9 @@ pub(super) enum Node {
     Output(Pipeline),
     Assign(String, Pipeline),
     Capture(String, Vec<Node>),
-    /// The branches of `if` or `unless`. That of `else` has no condition.
+    /// The branches of `if` or `unless`. The `else` branch has no condition.
     If(Vec<(Option<Condition>, Vec<Node>)>),
-    /// The branches of `case`. That of `else` has no values.
+    /// The branches of `case`. The `else` branch has no values.
     Case(Operand, Vec<(Vec<Operand>, Vec<Node>)>),
     For(Box<Loop>),
     TableRow(Box<Loop>),
@@ -65,7 +65,7 @@ pub(super) struct Pipeline {
     pub source: String,
     pub input: Operand,
     pub calls: Vec<Call>,
-    /// Whether it is also a valid placeholder, and so prints lists as JSON and `5.0` as `5`.
+    /// Whether the pipeline is also a valid placeholder, and so prints lists as JSON and `5.0` as `5`.
     pub is_placeholder: bool,
 }
 

@@ -99,7 +99,7 @@ fn write(
     decimals: Option<u8>,
     locale: Locale,
 ) -> Result<(&'static str, String), String> {
-    // Unlike in arithmetic, other values do not count as 0: nobody should be quoted a price of 0.00 by mistake.
+    // Unlike in arithmetic, non-numeric values do not count as 0: nobody should be quoted a price of 0.00 by mistake.
     let number = values::parse_number(values::text(value).trim());
     let number =
         number.ok_or_else(|| format!("needs a number such as 1234.5, found {}", value.kind()))?;

@@ -34,7 +34,7 @@ pub(super) fn check_format(format: &str) -> Result<(), String> {
     .map(drop)
 }
 
-/// As in Liquid, a value that is not a date passes through unchanged.
+/// The `date` filter. As in Liquid, a value that is not a date passes through unchanged.
 pub(super) fn date(a: &Arguments<'_>) -> Filtered {
     let zone = match a.given(1) {
         Some(name) => zone(&name.to_text())?,
@@ -51,7 +51,7 @@ pub(super) fn date(a: &Arguments<'_>) -> Filtered {
     }
     let time = match read(a, &zone) {
         Some(time) => Timestamp::from_microsecond(time.0).ok(),
-        // A number would be meaningless to the reader.
+        // An integer that is not a valid time is an error, because printing it unchanged would mean nothing to the reader.
         None if matches!(reading::number(value), Some(Value::Int(_))) => None,
         None => return Ok(value.clone()),
     };
@@ -67,7 +67,8 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
         Value::Timestamp(_) => return None,
         _ => reading::date(value, &TimeZone::UTC).ok()?,
     };
-    // Attributes often hold a day as a moment. In an event's data, midnight in UTC may well be an appointment in America.
+    // A timestamp at midnight counts as a plain date only if it comes from the customer's attributes, which often store dates
+    // that way. In a signal's data, midnight UTC may be a real time, such as an evening appointment in America.
     let mut sources = a
         .input
         .origin
@@ -81,7 +82,7 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
         let zone = TimeZone::fixed(Offset::from_hours(-unit).ok()?);
         strftime(&time.to_zoned(zone).ok()?, format, locale).ok()
     };
-    // The format needs none of them if changing them all leaves the text as it is.
+    // If changing the time, the zone and any missing year leaves the output unchanged, the format uses none of them.
     let year = day.year() + if date.has_year { 0 } else { 4 };
     let changed = print(day.with().year(year).build().ok()?, 13)?;
     print(day, 0).filter(|text| *text == changed)
@@ -90,7 +91,7 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
 /// Resolves the name of a format.
 fn expand(format: &str, locale: Locale) -> Result<&str, String> {
     Ok(match format {
-        // Some locales count years in eras, or have their own digits.
+        // Use the ISO format for locales that count years in eras or have their own digits.
         "short"
             if ["%E", "%O"]
                 .iter()

@@ -57,7 +57,7 @@ impl Locale {
             .unwrap_or(Locale::ENGLISH)
     }
 
-    /// The locale of a normalised tag. An unknown region gives way to the language's main one.
+    /// The locale of a normalised tag. An unknown region falls back to the language's main region.
     pub fn find(tag: &str) -> Option<Locale> {
         let mut parts = tag.split('-');
         let language = match parts.next()? {

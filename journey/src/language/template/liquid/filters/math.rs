@@ -127,7 +127,7 @@ fn finite(number: f64) -> Filtered {
         .ok_or(TOO_LARGE)?)
 }
 
-/// Uses `approximate` for fractions with too many digits for `exact`.
+/// Applies an operation in exact decimal arithmetic, falling back to floating point (`approximate`) for fractions with too many digits.
 fn compute(
     a: &Value,
     b: &Value,

@@ -62,7 +62,8 @@ fn has_markup(datum: &Datum) -> bool {
     !datum.is_joined && datum.fragments.iter().flatten().any(is_markup)
 }
 
-/// Without a capture's markup, the sides become one value, which may be a whole URL.
+/// Joins two operands. Also returns whether they print as one value, which may be a whole URL; they do unless either has markup
+/// from a `capture`.
 fn concatenate(sides: [&Datum; 2]) -> (Vec<Fragment>, bool) {
     let is_joined = !sides.into_iter().any(has_markup);
     let parts = sides.map(|side| match &side.fragments {
