@@ -1,4 +1,4 @@
-//! Reads audiences on a shard's owner: counts, members, and records as they would be once they have caught up.
+//! Reads audiences on a shard's owner: counts, members, and customers' memberships under the current definitions.
 //!
 //! The rules are in [`sojourn_journey::audience`]. `actors::customer` decides the changes, apply counts them
 //! ([`crate::shard::audiences`]), and `owner` sweeps the records and wakes those that are due.
@@ -22,7 +22,7 @@ pub struct ShardSummary {
     pub computed: u64,
     /// How many notices and dates have been dropped for being too late.
     pub dropped: u64,
-    /// When that last happened.
+    /// When a notice or date was last dropped.
     pub dropped_at: Option<Time>,
 }
 
@@ -130,7 +130,7 @@ pub fn caught_up(
     Ok(customer)
 }
 
-/// Completes a fill from a committed record's history. Blocks.
+/// Reads a committed record's history into `fill`, which collects the signals that audiences need. Blocks.
 ///
 /// # Errors
 /// The customer's history cannot be read.

@@ -31,7 +31,7 @@ const DAY_MICROS: i64 = 86_400_000_000;
 /// A request that is being handled.
 #[derive(Clone, Debug)]
 pub struct Operation {
-    /// The start of its rows: the caller, workspace and name of the operation.
+    /// The fields that all of the operation's audit rows share: its caller, workspace and name.
     pub row: AuditRow,
     /// The cluster's key, from which pseudonyms are derived.
     pub key: Option<Vec<u8>>,

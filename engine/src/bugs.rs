@@ -65,7 +65,7 @@ mod there {
     }
 
     thread_local! {
-        /// A simulation runs on one thread.
+        /// The cached pointers. They are thread-local, because each simulation runs on one thread.
         static POINTERS: RefCell<BTreeMap<Identifier, Identifier>> = RefCell::default();
     }
 

@@ -26,7 +26,7 @@ struct Clocks {
     setting: RwLock<Setting>,
 }
 
-/// The result of the last comparison.
+/// The result of the last comparison of clocks.
 #[derive(Clone, Copy)]
 struct Setting {
     /// The node's time minus the steady clock.
@@ -80,7 +80,8 @@ impl Clocks {
         Reading { system, steady }
     }
 
-    /// `Instant` stands still while the machine sleeps, but Linux's uptime does not. Without it, sleep counts as a jump.
+    /// Adds time spent suspended to the steady clock, using Linux's uptime, because `Instant` stops during sleep. Without
+    /// the uptime, sleep looks like a clock jump.
     fn count_sleep(&self) {
         let text = std::fs::read_to_string("/proc/uptime").unwrap_or_default();
         let seconds = text.split(' ').next().and_then(|word| word.parse().ok());
@@ -188,7 +189,7 @@ impl Clock {
         }
     }
 
-    /// Whether it stands still until the next comparison, as it does just after a cluster's node has slept.
+    /// Whether the clock is stopped until its next comparison with peers, as happens after a cluster's node wakes from sleep.
     pub fn has_lapsed(&self) -> bool {
         let setting = setting();
         matches!(self, Clock::Wall)

@@ -26,7 +26,7 @@ use std::fmt;
 /// Names a record without revealing its key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct RecordId {
-    /// The customer hash, which places the record.
+    /// The customer hash, which determines the record's shard.
     pub hash: u64,
     /// A second hash, which tells apart records with the same customer hash.
     pub check: u64,

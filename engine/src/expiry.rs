@@ -42,14 +42,16 @@ pub fn period(context: &ShardContext, workspace: &str, days: u32) -> Span {
         .fold(Span::from_seconds(i64::from(days) * 86_400), Span::max)
 }
 
-/// A workspace's period, and the time before which history has expired by now. `None` while nothing may expire.
+/// A workspace's retention period for history, and the time before which history has expired. `None` if it has no period, or
+/// the node's time is unconfirmed.
 pub(crate) fn cutoff(context: &ShardContext, workspace: &str) -> Option<(Span, Time)> {
     let days = context.view().workspace(workspace)?.history_days?;
     let period = period(context, workspace, days);
     Some((period, context.env.clock.confirmed()?.plus(Span(-period.0))))
 }
 
-/// The log index after the last decision that has become older than `cutoff` since the previous expiry, if any. Blocks.
+/// Finds where a record's expired history ends: the log index just after its last decision before `cutoff`. Returns `None`
+/// if no further decision has expired since the previous expiry. Blocks.
 pub(crate) fn boundary(
     context: &ShardContext,
     hash: u64,
@@ -62,7 +64,7 @@ pub(crate) fn boundary(
         if at < cutoff && !stored.expires_by_age() {
             found = Some(stored.index + 1);
         }
-        // A time that a wrong clock left in the future must not keep everything after it.
+        // Continue past a decision that a wrong clock dated in the future, so that it cannot stop later decisions from expiring.
         Ok(at < cutoff || context.env.clock.is_future(at))
     })?;
     Ok(found)
@@ -80,8 +82,8 @@ pub struct Plan {
 
 /// Plans the expiry of what a committed record stored before `cutoff`; `None` if nothing would change. Blocks.
 ///
-/// An execution keeps its timeline while it is unsettled, or has a later event. One that has moved to another record
-/// keeps it until it is among the `released`.
+/// An execution keeps its timeline while it is unsettled, or has a later event. An execution that has moved to another
+/// record keeps its timeline until it is listed in `released`.
 ///
 /// # Errors
 /// The history cannot be read.

@@ -169,7 +169,8 @@ impl Page<'_> {
     /// Whether the hash may have decisions of the workspace within the window.
     fn has_news(&self, replica: &impl Replica, hash: u64, slot: &Slot) -> Result<bool, ReadError> {
         let workspace = &self.request.workspace;
-        // Opening a customer costs about as much as reading a record, and an increment skips most customers without either.
+        // Only a full export unpacks the customer. An incremental export checks history instead, where most customers have
+        // no new records to read.
         let bucket = match self.window.after {
             0 => slot.open()?,
             _ => None,

@@ -10,8 +10,8 @@ pub const IN_FLIGHT_NODE: usize = 8_192;
 pub const IN_FLIGHT_SHARD: usize = 1_024;
 /// The maximum number of inputs in flight per customer.
 pub const IN_FLIGHT_CUSTOMER: usize = 64;
-/// The customers that may be awake on one node. Beyond this, the least recently used are passivated. One with a
-/// single execution takes about 15 KB, of which its actor takes half. At most half of them may be newcomers.
+/// The maximum number of awake customers per node. Beyond this, the least recently used are passivated. A customer with one
+/// execution takes about 15 KB, half of it for the actor. At most half of them may be newcomers (see `actors::arrivals`).
 pub const AWAKE_CUSTOMERS: usize = 25_000;
 /// How long an actor may be idle.
 pub const IDLE: Duration = Duration::from_secs(30);
@@ -41,7 +41,7 @@ pub const LEAVING: usize = 64;
 pub const TRACE_EVENTS: usize = 4_096;
 /// The maximum number of distinct signal types in a shard's traces.
 pub const TRACE_TYPES: usize = 4_096;
-/// A full trace drops an eighth of its signals, so only a shorter one than this is known to have them all.
+/// A trace shorter than this is known to be complete, because a full trace drops only an eighth of its signals.
 pub const WHOLE_TRACE: usize = TRACE_EVENTS - TRACE_EVENTS / 8;
 /// The longest value of a property that reports show in full.
 pub const PROPERTY_BYTES: usize = 1_024;
@@ -57,7 +57,8 @@ pub const JOURNAL_IDLE: Duration = Duration::from_secs(26 * 3_600);
 pub const MERGE_PAUSE: Duration = Duration::from_secs(10);
 /// The most executions in one batch, and the most results that are kept of all finished batches together.
 pub const BATCH_EXECUTIONS: u64 = 1_000_000;
-/// The size of all lists of one shard, which share a chunk of its checkpoint: 2 million executions, or 6.4 million members.
+/// The maximum size of all batch lists of one shard, which share a chunk of its checkpoint: 2 million executions, or 6.4
+/// million members.
 pub const BATCH_SHARD_BYTES: usize = 58_000_000;
 /// The finished batches that are kept for each workspace.
 pub const BATCHES_KEPT: usize = 100;
@@ -75,5 +76,5 @@ pub const ADOPTED_ATTEMPT_WAIT: Span = Span::from_seconds(5 * 60);
 pub const ADOPTED_MESSAGES: usize = 1_000;
 /// The most messages per channel that a customer's record keeps for caps. Beyond that, they are counted from history.
 pub const LOGGED_SENDS: usize = 128;
-/// The most channels for which it keeps them.
+/// The most channels for which a customer's record keeps recent messages.
 pub const LOGGED_CHANNELS: usize = 16;

@@ -56,7 +56,7 @@ pub struct Routing {
     pub claim: Option<claim::Claim>,
 }
 
-/// A record's answer to a step, or its reason for not deciding a signal. Clients never see one.
+/// A record's answer to a step, or its reason for not deciding a signal. Clients never see these answers.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Answer {
     /// The record is frozen, or is not ready for another reason. Ask again later.
@@ -69,7 +69,8 @@ pub enum Answer {
     Pointer(Identifier),
     /// The record is a customer. An identifier without a record is an empty customer at revision 0.
     Customer(route::Resolved),
-    /// The customer does not own all of the signal's identifiers. With its state, the router may claim the others.
+    /// The customer does not own all of the signal's identifiers. If the customer's state is included, the router may claim
+    /// the missing identifiers.
     Unlinked(Option<route::Resolved>),
     /// The step is not possible, for this reason.
     Refused(String),
@@ -90,7 +91,7 @@ pub struct Pauses {
 }
 
 impl Pauses {
-    /// Starts at a millisecond.
+    /// Creates a backoff that starts at one millisecond and doubles up to `longest`.
     pub fn up_to(longest: Duration) -> Pauses {
         let next = Duration::from_millis(1);
         Pauses { next, longest }

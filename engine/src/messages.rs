@@ -187,7 +187,7 @@ pub async fn events_of(
         .messages)
 }
 
-/// Collects the signals and message events that a request selects, in the same way.
+/// Reads the signals and message events that `request` selects from all of a customer's records, on whichever nodes own them.
 ///
 /// # Errors
 /// A record cannot be read by `until`.
@@ -247,7 +247,7 @@ pub fn fold(mut events: Vec<MessageEvent>) -> Vec<MessageRecord> {
         });
         apply(&mut records[position], event);
     }
-    // A retry under a new idempotency key has replaced these.
+    // Drop the messages that a retry under a new idempotency key has replaced.
     records.retain(|record| record.status() != MessageStatus::Unspecified);
     records
 }

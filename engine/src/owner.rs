@@ -56,12 +56,12 @@ const RESTART_DELAY: Duration = Duration::from_millis(250);
 pub struct Shard {
     pub number: u16,
     pub machine: Arc<ShardMachine>,
-    /// Its Raft group.
+    /// The shard's Raft group.
     pub group: Group,
     /// The awake customers.
     pub customers: Arc<ActiveCustomers>,
     pub context: Arc<ShardContext>,
-    /// Its open calls and tasks, while this node owns it.
+    /// The shard's open calls and tasks, while this node is its owner.
     pub work: Arc<WorkBoard>,
     runner: Arc<dyn ActionRunner>,
     catalog: watch::Receiver<Arc<View>>,
@@ -91,7 +91,7 @@ impl Replica for Shard {
 /// The arguments of [`Shard::new`].
 pub struct ShardParts {
     pub machine: Arc<ShardMachine>,
-    /// Its Raft group.
+    /// The shard's Raft group.
     pub group: Group,
     /// The awake customers.
     pub customers: Arc<ActiveCustomers>,
@@ -100,7 +100,7 @@ pub struct ShardParts {
     pub runner: Arc<dyn ActionRunner>,
     /// The root of the supervision tree.
     pub supervisor: Supervisor,
-    /// How many of its customers may stay awake.
+    /// How many of the shard's customers may stay awake.
     pub awake: usize,
     /// Whether this node may own shards, which requires a trusted clock.
     pub may_own: watch::Receiver<bool>,

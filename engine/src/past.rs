@@ -47,7 +47,7 @@ impl<C: Collector> Reading<C> {
         with_expiry: bool,
     ) -> Self {
         let types = collector.wanted();
-        // A merge hands over the times of signals, but not those of sent emails.
+        // Sent emails must be read from the merged records, because a merge transfers only the times of signals.
         let needs_merged = collector.needs_merged(customer) || types.contains_key(SENT_SIGNAL);
         let reads_others = (with_expiry || needs_merged) && context.has(Feature::WholeHistory);
         let links = customer.links.linked.iter().filter(|_| reads_others);
@@ -72,12 +72,13 @@ impl<C: Collector> Reading<C> {
         !self.others.is_empty()
     }
 
-    /// Adds the customer's own record to the others, because another shard may own it.
+    /// Adds a record to be read through its owner, such as the customer's own record when it may be on another shard.
     pub fn include(&mut self, key: Identifier) {
         self.others.push(key);
     }
 
-    /// Reads a committed record from memory. Returns `false`, and reads nothing, if that is not enough.
+    /// Reads a committed record's signals from its in-memory trace. Returns `false`, and adds nothing, if the trace is
+    /// insufficient.
     pub fn read_trace(
         &mut self,
         context: &ShardContext,
@@ -165,7 +166,7 @@ impl<C: Collector> Reading<C> {
 }
 
 impl Reading<Fill> {
-    /// Starts the reading that a record needs to catch up with `audiences`.
+    /// Prepares to read the signals that a record needs to compute `audiences`.
     pub fn for_audiences(
         context: &ShardContext,
         audiences: &Audiences,
@@ -202,7 +203,8 @@ impl Reading<Fill> {
     }
 }
 
-/// The latest signal that an expiry at `at` can delete. History expires only after a whole retention period without one.
+/// The latest time of any signal that an expiry at `at` can have deleted. History expires only after a whole retention
+/// period without signals.
 fn deleted_until(context: &ShardContext, at: Time) -> Option<Time> {
     context.retention.map(|period| at.plus(Span(-period.0)))
 }
@@ -216,7 +218,8 @@ impl Reading<Summary> {
     ) -> Self {
         let summary = Summary::new(watchers.clone(), &customer.activity, context.level());
         Reading {
-            // Below feature level 10, a record cannot note that it has been read, so this is repeated whenever it wakes.
+            // Below feature level 10, a record cannot store that its history has been read. The read repeats whenever it
+            // wakes, so only the trace is used.
             trace_only: summary.activity.watchers == 0,
             ..Reading::new(context, summary, customer, false)
         }
@@ -281,7 +284,7 @@ pub(crate) struct AllTypes(pub Activity);
 
 impl Collector for AllTypes {
     fn wanted(&self) -> BTreeMap<String, Time> {
-        // Sent emails are read only if they are named.
+        // Request `email.sent` by name, because sent emails are not read otherwise.
         BTreeMap::from([(SENT_SIGNAL.to_owned(), NO_DATA)])
     }
 

@@ -30,7 +30,7 @@ pub enum Daily {
     Actions,
 }
 
-/// What a workspace's record allows.
+/// A workspace's quotas, with the meter that tracks their use.
 #[derive(Debug)]
 pub struct Allowance {
     name: String,
@@ -62,7 +62,7 @@ impl Allowance {
         }
     }
 
-    /// Whether moves and actions are counted. Both are, as soon as either has a quota.
+    /// Whether moves or actions have a daily quota. If either does, both are counted.
     pub fn has_daily_quota(&self) -> bool {
         self.quotas.moves_per_day > 0 || self.quotas.actions_per_day > 0
     }
@@ -77,7 +77,7 @@ impl Allowance {
         self.meter.used(self.today(now))
     }
 
-    /// Whether work under a daily quota has to wait. It also does after a restart, until the day's usage is known.
+    /// Whether work under a daily quota has to wait. Work also waits after a restart, until the day's usage is known.
     pub fn is_exhausted(&self, quota: Daily, now: Time) -> bool {
         let limit = match quota {
             Daily::Moves => self.quotas.moves_per_day,
@@ -163,7 +163,8 @@ fn day_in(zone: &TimeZone, now: Time) -> u32 {
         + u32::from(date.day().unsigned_abs())
 }
 
-/// Whether a day is later than any time zone explains, so that a wrong clock must have started it. Replicas apply this.
+/// Whether a day is later than any time zone explains, so that a wrong clock must have started it. Apply uses this rule, so
+/// it must be the same on every replica.
 pub(crate) fn is_future_day(day: u32, now: Time) -> bool {
     day > day_in(&TimeZone::UTC, now.plus(Span::from_seconds(86_400)))
 }

@@ -214,7 +214,7 @@ impl Input {
     pub fn is_from_outside(&self) -> bool {
         match self {
             Input::Signal { .. } | Input::Command { .. } => true,
-            // The answers to other steps stay true forever.
+            // Other merge steps need no leadership check, because their answers can never become stale.
             Input::Link(step) => matches!(
                 **step,
                 Step::Read(_)
@@ -314,7 +314,8 @@ pub trait TakeBack: Send + Sync {
 /// Where to return a request if its shard changes owner.
 #[derive(Clone)]
 pub struct ReturnPath {
-    /// Weak, because a waiting request would otherwise keep a stopped node's files open.
+    /// The queue to return the request to. The reference is weak, so that a waiting request cannot keep a stopped node's
+    /// files open.
     pub to: Weak<dyn TakeBack>,
     /// The request's position in the order of arrival at the API.
     pub number: u64,

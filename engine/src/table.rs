@@ -65,7 +65,7 @@ pub fn table(
 
 struct Reader<'a> {
     wanted: &'a v1::TableRequest,
-    /// Without it, signals come from traces, unless those have run out of room.
+    /// Whether history must be read. Otherwise signals come from traces, unless a trace is incomplete.
     with_history: bool,
     columns: Columns<'a>,
     states: States<'a>,

@@ -56,7 +56,7 @@ impl<'a> Jwt<'a> {
         named.unwrap_or_default()
     }
 
-    /// Checks `exp`, and `nbf` if there is one, which may be up to `start_skew` ahead of `now`. Both are in seconds.
+    /// Checks the claims `exp` and, if present, `nbf`, which may be up to `start_skew` ahead of `now`. All times are in seconds.
     ///
     /// # Errors
     /// The token is not valid at this time, has no expiry, or has a time that is not a number.

@@ -13,7 +13,7 @@ pub fn read(text: &str) -> (Vec<Pem>, Vec<&str>) {
     for (label, section) in sections.filter_map(|section| section.split_once(DASHES)) {
         let mut parts = section.splitn(3, DASHES);
         let body = parts.next().unwrap_or_default();
-        // The reader would take everything before a blank line for headers.
+        // Join the lines, because the PEM parser would treat everything before a blank line as headers.
         let line = body.replace("\\n", " ").replace('\n', " ");
         match pem::parse(format!(
             "{BEGIN}{label}{DASHES}{line}{DASHES}END {label}{DASHES}"

@@ -1,4 +1,4 @@
-//! Questions about people that several features ask of the access state.
+//! The login policy and authenticator keys in the access state.
 
 use super::AccessState;
 use sojourn_proto::v1::LoginPolicy;
@@ -6,8 +6,8 @@ use sojourn_proto::v1::LoginPolicy;
 impl AccessState {
     /// The login policy, with the defaults if none has been saved.
     ///
-    /// Reset by email is on for a new cluster, which saves its policy along with its first person. People from before feature
-    /// level 9 may have addresses that someone else reads, so there it is off.
+    /// Reset by email is on for a new cluster, which saves its policy along with its first person. It is off for clusters
+    /// with accounts from before feature level 9, whose addresses someone else may read.
     pub fn login_policy(&self) -> LoginPolicy {
         self.logins.policy.unwrap_or_else(|| LoginPolicy {
             provider_only: false,

@@ -78,7 +78,7 @@ impl AccessState {
         &self.former
     }
 
-    /// The profiles that people have lost, oldest first.
+    /// The record of people who have lost access to a workspace, oldest first.
     pub fn departures(&self) -> &[Departure] {
         &self.departures
     }
@@ -147,7 +147,8 @@ impl AccessState {
         profiles.map(|(_, profile)| profile)
     }
 
-    /// The permissions of a profile that can be granted in a workspace: a built-in one, its own, or one of `*`.
+    /// The permissions of a profile that can be granted in a workspace: a built-in profile, or a custom profile of that
+    /// workspace or of `*`.
     pub fn profile(&self, workspace: &str, name: &str) -> Option<Permissions> {
         let custom = |place: &str| Some(self.profiles.get(place)?.get(name)?.0);
         built_in(name)

@@ -51,9 +51,9 @@ pub struct Attempt {
     /// The attempt's number since the action was created or manually retried, starting at 1. Limits and backoff use this.
     pub in_row: u32,
     pub action: Action,
-    /// Its priority at the relay or endpoint.
+    /// The attempt's priority at the relay or endpoint.
     pub priority: Priority,
-    /// The shard that it belongs to; `None` in tests.
+    /// The shard that the attempt belongs to; `None` in tests.
     pub shard: Option<Arc<ShardContext>>,
 }
 
@@ -89,7 +89,7 @@ impl Attempt {
         }
     }
 
-    /// Whether sending is paused in its workspace.
+    /// Whether sending is paused in the attempt's workspace.
     pub(super) fn is_paused(&self) -> bool {
         let shard = self.shard.as_ref();
         shard.is_some_and(|shard| shard.view().sending.is_paused(&self.customer.workspace))
@@ -285,7 +285,8 @@ impl ActionRunner for ActionContext {
         owed: &Owed,
         resumed: Time,
     ) -> Standing {
-        // The attempt waits for the sweep instead, because deferring it also updates the record.
+        // Treat the audience sweep as finished here. The attempt itself checks the sweep, because deferring an attempt also
+        // updates the customer's record.
         gate::screen(self, view, workspace, who, owed, Some(resumed), &|_| true).standing
     }
 

@@ -1,5 +1,6 @@
 //! A shard's first-in, first-out queues of attempts, one for each priority and endpoint (or kind, if there is no endpoint).
-//! A few attempts run, more wait with their content, and beyond those only the customers are remembered.
+//! A queue runs a few attempts and holds more in memory. When it is full, it *parks* further customers by keeping only their
+//! hashes.
 //!
 //! [`super::endpoint_limiter`] then decides which running attempt is sent next, for all shards together.
 
@@ -70,7 +71,7 @@ impl AttemptQueue {
 }
 
 impl AttemptQueues {
-    /// Decides whether a due attempt starts, waits or is parked. `behind` counts it while it is parked.
+    /// Decides whether a due attempt starts, waits or is parked. `behind` adds a parked attempt to the endpoint's backlog count.
     pub fn enter(
         &mut self,
         key: &QueueKey,
@@ -93,7 +94,7 @@ impl AttemptQueues {
         Entered::Begins
     }
 
-    /// Queues an attempt. `behind` counts it while it waits.
+    /// Queues an attempt. `behind` keeps it in the endpoint's backlog count while it waits.
     pub fn wait(&mut self, key: &QueueKey, attempt: Attempt, behind: Option<Behind>) {
         let queue = self.queues.entry(key.clone()).or_default();
         queue.waiting.push_back((attempt, behind));

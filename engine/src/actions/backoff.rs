@@ -16,7 +16,7 @@ pub const LASTS: Duration = Duration::from_secs(3 * 86_400);
 /// After this many attempts within the three days, delays are at least [`SLOWLY`], because each attempt adds an entry to
 /// the log and the timeline.
 const QUICKLY: u32 = 500;
-/// Ten minutes.
+/// The minimum delay after [`QUICKLY`] attempts.
 const SLOWLY: Duration = Duration::from_secs(600);
 
 /// Exponential backoff. Jitter shortens each delay by up to a quarter, so that actions that failed together do not retry

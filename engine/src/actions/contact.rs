@@ -79,7 +79,7 @@ impl Contacts {
             .is_some_and(|policy| policy.concerns(name))
     }
 
-    /// The earlier messages that can count towards a cap on this one.
+    /// The customer's earlier messages that can count towards a cap on this attempt's message.
     pub(super) async fn history(
         &self,
         context: &ActionContext,
@@ -112,7 +112,7 @@ impl Contacts {
         }
     }
 
-    /// The messages, sent, in flight or postponed, that count towards a cap on one that is due at `at`. This blocks.
+    /// The sent, in-flight and postponed messages that count towards a cap on a message due at `at`. Blocks.
     pub(super) fn counting(
         &self,
         shard: &Arc<ShardContext>,
@@ -191,11 +191,12 @@ impl Contacts {
             .into_iter()
             .flatten()
         {
-            // A slow relay accepts a message well after its reservation, and the period starts then.
+            // Prefer the recorded send time to the reservation's, because a slow relay accepts a message much later.
             sent.entry(*id).or_insert_with(|| reserved.clone());
         }
         sent.remove(&ours);
-        // A message that a wrong clock dated in the future must not postpone this one until then.
+        // Clamp send times to now, so that a message that a wrong clock dated in the future cannot postpone sending until
+        // that date.
         let sent: Vec<(String, Time)> = sent
             .into_values()
             .map(|(channel, at)| (channel, at.min(now)))
@@ -271,14 +272,14 @@ fn position(shard: &ShardContext, attempt: &Attempt) -> Option<Position> {
     Some(Position::of(all, own, owed))
 }
 
-/// The messages in a customer's record, if it has all that are needed.
+/// The sent messages in a customer's record; `None` if the record does not cover all `needed` periods.
 fn logged(shard: &ShardContext, who: &CustomerKey, needed: &[(&str, Time)]) -> Option<Sent> {
     let state = shard.state.lock();
     let record = state.customer(who.hash, &who.workspace, &who.key).ok()??;
     send_log::recent(record.sends.as_ref()?, needed)
 }
 
-/// The most recent messages that a customer was sent, which count towards the caps of whoever adopts them.
+/// The most recent messages that a customer was sent, which count towards the caps of the customer they are merged into.
 pub(super) async fn sent_so_far(
     shard: &Arc<ShardContext>,
     who: &CustomerKey,

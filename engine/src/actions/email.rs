@@ -146,7 +146,7 @@ pub(super) async fn run(
                 Some(shard) if shard.has(Feature::MessageRecords) => delivery.into_result(detail),
                 _ => AttemptResult::Done { detail },
             };
-            // The signal waits for a commit, and the leadership may end first.
+            // Save the result first, because the leadership may end while the `email.sent` signal is being committed.
             attempt.keep(result(delivery.clone(), detail.clone()));
             delivery.signalled = notify(context, attempt, SENT_SIGNAL, BTreeMap::new()).await;
             result(delivery, detail)
@@ -189,7 +189,7 @@ async fn deliver(
             message.accepted(reply)
         }));
     }
-    // Connecting can be slow, so it comes before the check.
+    // Connect before the final consent check, because connecting can be slow and the check must be fresh.
     let connection = relay.connection().await?;
     match prepare.await {
         Ok(message) => {
@@ -357,7 +357,8 @@ async fn bounced(
     AttemptResult::Failed { error }
 }
 
-/// Tells the customer's journeys what became of an email, unless none listens or the email went to staff. Returns whether it did.
+/// Tells the customer's journeys what became of an email, unless none listens or the email went to staff. Returns whether
+/// the signal was delivered.
 async fn notify(
     context: &ActionContext,
     attempt: &Attempt,

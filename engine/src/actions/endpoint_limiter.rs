@@ -154,7 +154,7 @@ impl EndpointLimiter {
         self.inner.lock().breaker.forget_quote();
     }
 
-    /// Whether nothing runs, waits, or is counted.
+    /// Whether no attempt is running, queued or waiting to enter the queue.
     pub fn is_idle(&self) -> bool {
         let inner = self.inner.lock();
         inner.running == 0 && inner.queue.count() == 0 && self.behind.load(Ordering::Relaxed) == 0

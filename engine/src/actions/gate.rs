@@ -134,8 +134,8 @@ pub async fn admit(context: &ActionContext, attempt: &Attempt) -> Result<Audienc
     admit_with(context, attempt, |_, _| true).await
 }
 
-/// As [`admit`], for a message that is not sent until [`confirm`] has passed. Asking the cluster is the costliest part of the
-/// check, so that is left to `confirm` unless this node knows of a possible objection.
+/// As [`admit`], for a message that is not sent until [`confirm`] has passed. Asking the cluster is the costliest part of
+/// the check, so that step is left to `confirm` unless this node knows of a possible objection.
 ///
 /// # Errors
 /// The result to record instead of sending.
@@ -177,7 +177,7 @@ fn inquiry<'a>(
     inquiry.map_err(|error| AttemptResult::Failed { error })
 }
 
-/// The same for a message that need not be pending.
+/// Like [`inquiry`], for a message that need not be pending.
 fn inquiry_of<'a>(
     context: &ActionContext,
     (view, workspace): (&View, &str),
@@ -288,7 +288,7 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
     if let Some(objection) = inquiry.objection(&listing) {
         return Err(refused(&objection, audience));
     }
-    // If one of these changes fails, the next message repeats it.
+    // Errors in these list updates are ignored, because the check for the next message repeats them.
     if !listing.inherited.is_empty() {
         let entries = context
             .endpoints
@@ -302,14 +302,14 @@ pub async fn confirm(context: &ActionContext, attempt: &Attempt) -> Result<(), A
         let _ = authority.lift(workspace, entry).await;
     }
     let (_, current) = screen_attempt(context, attempt)?;
-    // The other customer may have left the topic.
+    // Check again later if the customer was merged meanwhile, because the merged customer may have left the topic.
     if !current.owned().eq(customer.owned()) {
         return Err(postpone("the customer has just been merged"));
     }
     Ok(())
 }
 
-/// An admitted message was not sent after all, so it no longer counts towards caps.
+/// Stops counting an admitted message towards caps, because it was not sent.
 pub fn release(context: &ActionContext, attempt: &Attempt) {
     context.contacts.release(attempt);
 }

@@ -1,5 +1,5 @@
-//! The HTTP clients for workspaces' requests. Each set of allowed destinations has its own, so that no request can reuse a
-//! connection that was opened under another list.
+//! The HTTP clients for workspaces' requests. Each set of allowed destinations has its own client, so that no request can
+//! reuse a connection that was opened under another list.
 
 use super::outgoing::AllowedOnly;
 use super::restrictions::Destinations;
@@ -27,7 +27,7 @@ impl Http {
                 .pool_max_idle_per_host(32)
                 .dns_resolver(Arc::new(AllowedOnly(allowed.cloned())));
             match allowed {
-                // A proxy would resolve names itself.
+                // Bypass any proxy, which would resolve names itself and so evade the address check.
                 Some(_) => builder.no_proxy(),
                 None => builder,
             }
@@ -37,7 +37,7 @@ impl Http {
                 client,
                 untrusting: None,
             }),
-            // If the certificates were not the problem, this fails too.
+            // Retry without CA certificates, so that plain HTTP still works. Any other cause fails again.
             Err(error) => Ok(Http {
                 client: builder().tls_certs_only([]).build()?,
                 untrusting: Some(chain(&error)),

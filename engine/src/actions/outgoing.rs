@@ -160,7 +160,7 @@ impl Resolve for AllowedOnly {
             if let Some(listed) = listed {
                 allowed.retain(|a| listed.allows(&host, a.ip()));
                 if allowed.is_empty() {
-                    // Only the operator may learn which internal names exist, and their addresses.
+                    // Log the addresses instead of returning them, because only the operator may learn about internal names.
                     tracing::debug!(host, ?found, "a name has no allowed address");
                     return Err(Destinations::refusal(&host).into());
                 }

@@ -49,7 +49,7 @@ impl Priority {
     }
 }
 
-/// A first-in, first-out lane for each priority. A busy lane leaves every tenth turn to those below it.
+/// A first-in, first-out lane for each priority. A busy lane leaves every tenth turn to lower priorities.
 #[derive(Default)]
 pub(super) struct Lanes<T> {
     lanes: [VecDeque<T>; 3],

@@ -63,7 +63,7 @@ pub fn addresses(
                     all.extend(to.addresses);
                     Ok(all)
                 }
-                // The other system may look up the number itself.
+                // Include the customer's phone numbers, because the receiving system may look them up itself.
                 _ => Ok(&addresses_of(customer, "phone") | &in_body(action)),
             }
         }

@@ -23,7 +23,7 @@ impl ActionContext {
         self.endpoints.is_sandbox(workspace)
     }
 
-    /// The relay for a workspace's email. That of a sandbox only collects it.
+    /// The relay for a workspace's email. A sandbox's relay collects email instead of sending it.
     pub fn relay_for(&self, workspace: &str) -> Option<Arc<Relay>> {
         match self.is_sandbox(workspace) {
             true => Some(self.relays.sandbox()),

@@ -60,7 +60,7 @@ const SLEEP_MAX: Duration = Duration::from_secs(5);
 struct Sent {
     customer: CustomerKey,
     key: ExecutionKey,
-    /// The number of the execution's next event when it was sent.
+    /// The number of the execution's next event when the input was sent.
     next: u64,
     /// The action whose result this is; `None` for a timer or a release.
     result_of: Option<u64>,
@@ -103,10 +103,10 @@ struct Scheduler {
     attempting: HashSet<ActionId>,
     /// Actions that are due regardless of their backoff, and have already been counted towards the quota.
     hurried: HashSet<ActionId>,
-    /// Customers with a message that waits for a later attempt. Each of their decisions may withdraw it, and the timeline
-    /// should say so at once. A new owner starts without this, and withdraws such a message when it is due.
+    /// Customers with a postponed message. They are examined after every decision, so that the timeline shows a withdrawal
+    /// at once. A new owner starts with an empty set, and withdraws such a message only when it is due.
     postponed: HashSet<u64>,
-    /// An attempt that was recalled has no result.
+    /// The running attempts. A recalled attempt ends without a result.
     attempts: JoinSet<(Attempt, Option<AttemptResult>)>,
     blocked: blocked::Blocked,
     /// Requests to other records, and which of them are running.
@@ -192,7 +192,7 @@ pub async fn run(
     let (mut batch, mut answers) = (Vec::new(), Vec::new());
     let turn_ended = scheduler.turns.ended();
     let (mut outlet, board) = (scheduler.context.outlet.changes(), scheduler.board.clone());
-    // This outlives each pass of the loop, so that it keeps its place in the queue for turns.
+    // This future outlives each pass of the loop, so that it keeps its place in the queue for turns.
     let mut turn = std::pin::pin!(Fuse::terminated());
     loop {
         let next_claim = scheduler.check_claims();
@@ -225,7 +225,7 @@ pub async fn run(
                 LetGo::Journey { workspace, journey } => scheduler.reopen(&workspace, &journey),
                 LetGo::Endpoint { workspace, name } => scheduler.hurry(&workspace, &name),
             },
-            // The scheduler holds a sender, so there is at least one.
+            // The channel cannot close while the scheduler holds a sender, so at least one reply was received.
             _ = answered.recv_many(&mut answers, PACE) => {
                 for (token, reply) in answers.drain(..) {
                     scheduler.answered(token, &reply);
@@ -243,7 +243,7 @@ pub async fn run(
                 // The next leadership restarts these requests.
                 Err(error) => return tracing::error!(%error, "a request of a merge failed"),
             },
-            // This includes every change of the catalog, which may also have raised a quota.
+            // The outlet also reports every catalog change, so a raised quota wakes the loop too.
             Ok(()) = outlet.changed() => scheduler.outlet_changed(),
             () = board.lease_changed() => {}
             () = tokio::time::sleep(sleep.min(next_claim)) => {}
@@ -417,7 +417,7 @@ impl Scheduler {
         if let (Some(result), Reply::Link(_) | Reply::NotFound(_)) = (sent.forward, reply) {
             return self.forward(ours, result);
         }
-        // A receipt with a position had events, which saves unpacking the customer to find out.
+        // A receipt with a log position proves that the execution changed, so the customer need not be unpacked.
         let changed = matches!(reply, Reply::Receipt(receipt) if receipt.position.is_some())
             || self.next_of(&ours).is_none_or(|next| next != sent.next);
         match sent.result_of {
@@ -452,7 +452,8 @@ impl Scheduler {
             if self.left_alone.len() >= LEFT_ALONE {
                 self.left_alone.retain(|_, left| left.until > now);
             }
-            // An entry that timed out may still be applied, and later work then need not wait.
+            // Retry sooner after a transient failure. An entry that timed out may still be applied, and must not delay later
+            // work.
             let passes = matches!(
                 reply,
                 Reply::Unknown(_) | Reply::NotOwner | Reply::Overloaded { .. } | Reply::Link(_)
@@ -466,7 +467,8 @@ impl Scheduler {
         self.look(hash);
     }
 
-    /// The number of the next event of an execution, as committed. For run 0, the progress of the waiting signals.
+    /// An execution's next event number in the committed state. Run 0 stands for the signals queued for a paused journey,
+    /// and returns that queue's progress.
     fn next_of(&self, (who, key): &(CustomerKey, ExecutionKey)) -> Option<u64> {
         let state = self.context.state.lock();
         let bucket = state.here(who.hash).ok()??;

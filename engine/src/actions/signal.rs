@@ -22,7 +22,7 @@ use tokio::time::Instant;
 
 /// The source of these signals.
 const SOURCE: &str = "sojourn";
-/// How often a notification is offered to an owner that does not accept it.
+/// The maximum number of attempts at a notification that the shard's owner rejects.
 const NOTIFY_ATTEMPTS: u32 = 5;
 /// How long a notification waits for its shard to have a reachable owner.
 const OUTAGE: Duration = Duration::from_secs(24 * 3_600);
@@ -91,7 +91,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
             detail: word(&receipt).to_owned(),
         },
         Reply::Refused(error) | Reply::NotFound(error) => AttemptResult::Failed { error },
-        // It may have arrived, in which case the next attempt is a duplicate.
+        // The signal may have arrived, in which case the next attempt is a duplicate.
         other => postpone(format!("the customer's shard did not respond ({other:?})")),
     }
 }
@@ -181,7 +181,7 @@ pub(super) async fn notify(
         unless_erased_since: Some(attempt.known_since().0),
         ..v1::Signal::default()
     };
-    // Its own task lets the signal reach the next owner if this leadership ends.
+    // Send from a separate task, so that the signal still reaches the next owner if this leadership ends.
     let workspace = attempt.customer.workspace.clone();
     let sending = deliver(
         context.signals.clone(),

@@ -138,7 +138,7 @@ fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
         return keys(&words.collect::<Vec<_>>().join(" "));
     }
     let all = keys(secret)?;
-    // A text that is not divided has at most two keys, and none of them is a part of it.
+    // A single secret yields at most two keys, both derived from the whole text, so nothing needs filtering out.
     if all.len() <= 2 {
         return Ok(all);
     }

@@ -39,7 +39,7 @@ impl Limit {
         let calm = now.saturating_duration_since(self.resumes);
         let known = match self.accepted {
             _ if calm >= LIFTED => f64::INFINITY,
-            // An outage does not show which rate the relay accepts.
+            // If nothing was accepted, keep the previous rate: an outage says nothing about the relay's limit.
             0 => self.refused,
             accepted => self.refused.min(accepted as f64),
         };

@@ -37,7 +37,7 @@ struct Failed {
     is_final: bool,
 }
 
-/// Nothing was sent.
+/// A failure that occurred before the request was sent.
 fn unsent(error: impl Into<String>) -> Failed {
     Failed {
         error: error.into(),
@@ -48,7 +48,7 @@ fn unsent(error: impl Into<String>) -> Failed {
     }
 }
 
-/// The endpoint cannot take any request at the moment.
+/// A failure that means the endpoint cannot take any request at the moment.
 fn unavailable(error: String) -> Failed {
     Failed {
         seen: EndpointHealth::Failing {
@@ -59,7 +59,7 @@ fn unavailable(error: String) -> Failed {
     }
 }
 
-/// This action cannot succeed.
+/// A failure that no retry of this action can fix.
 fn permanent(error: String, seen: EndpointHealth) -> Failed {
     Failed {
         seen,
@@ -151,7 +151,7 @@ async fn send(
     let call = definition.call(&attempt.action).map_err(invalid)?;
     let mut request = call.request(&id, body).map_err(invalid)?;
     if let Some(trace) = &attempt.action.trace {
-        // It goes first, so that a header in the endpoint's definition replaces it.
+        // The trace header goes first, so that a header in the endpoint's definition replaces it.
         let header = (TraceParent::HEADER.to_owned(), trace.to_string());
         request.headers.insert(0, header);
     }
@@ -162,7 +162,7 @@ async fn send(
     outcome::interpret(context, &exchange, attempt, &call, response).await
 }
 
-/// The endpoint has said that it takes no requests for now.
+/// A failure for an endpoint that reports being busy. It does not use up an attempt.
 fn busy(error: String, rest: Duration) -> Failed {
     Failed {
         counts: false,

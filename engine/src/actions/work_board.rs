@@ -16,7 +16,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::Notify;
 
-/// Added to a recorded lease. An extension during the handover is lost, and the worker's next one must still be in time.
+/// Extra time for a lease that is recorded in a handover. An extension during the handover is lost, so the lease must last
+/// until the worker's next extension.
 const LEASE_GRACE: Span = Span::from_seconds(5);
 
 /// One call or task that is open.
@@ -100,7 +101,7 @@ struct Inner {
     free: BTreeMap<CallQueue, BTreeSet<u64>>,
     /// Leased calls, ordered by when their leases expire.
     leased: BTreeSet<(Time, u64)>,
-    /// Leased calls whose due time in the state stands for their lease.
+    /// The leased calls whose lease expiry has been recorded as their due time.
     recorded: HashMap<u64, Time>,
     counter: u64,
 }
@@ -295,7 +296,7 @@ impl WorkBoard {
         leases
     }
 
-    /// Whether a call's due time stands for a lease that is on this board.
+    /// Whether a call's due time is the recorded expiry of a lease on this board.
     pub(super) fn is_recorded(&self, item: &WorkItem, due: Time) -> bool {
         let inner = self.inner.lock();
         let number = inner.number_of(item);

@@ -26,9 +26,9 @@ pub(super) struct Turn {
 
 enum State {
     Idle(Box<AwakeCustomer>),
-    /// It is taking a turn, and these requests wait behind it.
+    /// The customer is handling a request, and these requests are queued behind it.
     Busy(VecDeque<Request>),
-    /// The same, but its pending state is wrong. When the turn ends, these requests start from the committed state.
+    /// Like `Busy`, but the pending state is invalid. When the turn ends, the queued requests start from the committed state.
     Stale(VecDeque<Request>),
 }
 
@@ -37,7 +37,7 @@ struct Row {
     state: State,
     used: Instant,
     stay: Stay,
-    /// How many decision IDs had been given out when the customer woke. Its own decisions have later ones.
+    /// The number of decision IDs issued before the customer woke. All of its decisions since then have higher IDs.
     since: u64,
 }
 
@@ -57,7 +57,7 @@ pub struct ActiveCustomers {
 #[derive(Default)]
 struct Inner {
     session: Option<Arc<Session>>,
-    /// Its order decides which requests go back first, so simulations need it to be the same in every run.
+    /// The hasher is fixed so that simulations are reproducible: iteration order decides which requests are rerouted first.
     customers: HashMap<CustomerKey, Row, FixedState>,
     /// Customers that had requests in flight when their pending state was discarded.
     left: HashMap<CustomerKey, Arc<InFlight>, FixedState>,
@@ -143,7 +143,8 @@ impl Inner {
         if unstarted.is_some() || matches!(row.state, State::Idle(_)) {
             self.customers.remove(key);
         } else {
-            // A successor that started now could miss the decision that this turn is about to propose.
+            // Keep the row until its turn ends. A customer that was reloaded now could miss the decision that this turn is
+            // about to propose.
             row.state = State::Stale(VecDeque::new());
         }
     }
@@ -169,7 +170,7 @@ impl ActiveCustomers {
         }
     }
 
-    /// Begins or ends a leadership. The previous one's customers are forgotten, and their waiting requests go back.
+    /// Begins or ends a leadership. The previous leadership's customers are dropped, and their waiting requests are rerouted.
     pub fn set_session(&self, session: Option<Arc<Session>>) {
         let mut inner = self.inner.lock();
         let mut old = std::mem::take(&mut *inner);
@@ -183,7 +184,7 @@ impl ActiveCustomers {
         for (customer, entry) in busy {
             inner.left.insert(customer.clone(), entry.in_flight.clone());
         }
-        // Dropping a request sends it back, which must not happen before `left` is complete.
+        // Dropping a request reroutes it, which must not happen before `left` is complete.
         drop(inner);
         drop(old);
     }
@@ -280,7 +281,7 @@ impl ActiveCustomers {
         unlock(inner);
     }
 
-    /// Moves the turns that are ready into `turns`, which must be empty, and has `waker` woken for the next one.
+    /// Moves the turns that are ready into `turns`, which must be empty, and registers `waker` for the next ready turn.
     pub(super) fn take_ready(&self, turns: &mut Vec<Turn>, waker: &Waker) {
         let mut inner = self.inner.lock();
         std::mem::swap(&mut inner.ready, turns);
@@ -353,7 +354,7 @@ impl ActiveCustomers {
         }
     }
 
-    /// Discards the pending state of the customers that made a decision which was not applied. Those that have woken
+    /// Discards the pending state of the customers that made a decision which was not applied. Customers that have woken
     /// since then are kept.
     pub fn invalidate(&self, hash: u64, decided: DecisionId) {
         let mut inner = self.inner.lock();
@@ -373,7 +374,8 @@ impl ActiveCustomers {
         }
     }
 
-    /// Passivates the newcomers of a flood, or the customers beyond `keep`, once there are enough to be worth a scan.
+    /// Passivates customers beyond `keep`, or newcomers during a flood (see [`super::arrivals`]), once there are enough to
+    /// justify a scan.
     pub(super) fn make_room(&self, keep: usize) {
         let mut guard = self.inner.lock();
         let inner = &mut *guard;

@@ -9,12 +9,12 @@ use crate::request::Input;
 /// Why a customer is awake.
 #[derive(Clone, Copy)]
 pub(super) enum Stay {
-    /// It has had signals on separate occasions, so more are likely.
+    /// The customer has had signals on separate occasions, so more are likely.
     Regular,
     Newcomer {
-        /// The hash of its first signal's ID.
+        /// The hash of the customer's first signal's ID.
         first_signal: Option<u64>,
-        /// The number of sweeps before it woke.
+        /// The number of sweeps before the customer woke.
         sweeps: u64,
     },
 }
@@ -49,13 +49,14 @@ impl Arrivals {
         }
     }
 
-    /// Notes an input. A signal makes a regular only if it `is_alone`, because adjacent rows of a file arrive together.
+    /// Records an input. A second signal makes the customer a regular only if it arrives on its own (`is_alone`), because
+    /// adjacent rows of an import arrive together.
     pub(super) fn input(&mut self, stay: &mut Stay, input: &Input, is_alone: bool) {
         let (Stay::Newcomer { first_signal, .. }, Input::Signal { sent, .. }) = (&mut *stay, input)
         else {
             return;
         };
-        // Linking sends the same signal again.
+        // Compare IDs, because a signal that linking delivers again must not count as a second signal.
         let signal = xxhash_rust::xxh3::xxh3_64(sent.id.as_bytes());
         if *first_signal.get_or_insert(signal) != signal && is_alone {
             *stay = Stay::Regular;
@@ -100,8 +101,8 @@ impl Arrivals {
         leaves
     }
 
-    /// Recounts the newcomers among those who are `awake`, and ends a flood if few customers have woken since the last
-    /// call. The shard's actor calls this every few seconds.
+    /// Recounts the newcomers among the `awake` customers, and ends a flood if few customers have woken since the last call.
+    /// The shard's actor calls this every few seconds.
     pub(super) fn tick(&mut self, awake: impl Iterator<Item = Stay>, keep: usize) {
         self.newcomers = awake.filter(|stay| !matches!(stay, Stay::Regular)).count();
         if std::mem::take(&mut self.since_tick) < sweep_every(keep) {

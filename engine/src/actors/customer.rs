@@ -47,9 +47,9 @@ pub(super) struct AwakeCustomer {
     session: Arc<Session>,
     /// The record as it will be once all decisions are applied; `None` if this key has no record.
     known: Option<CustomerState>,
-    /// `known` only stands in for a tombstone.
+    /// Whether `known` is an empty placeholder for an erased record.
     is_vacant: bool,
-    /// The packed customers of this hash while they are away: the next decision brings them back.
+    /// The packed customers of this hash, if they are evicted. The next decision carries them back into memory.
     returning: Option<Bytes>,
     unread: Unread,
     /// The summary of the customer's earlier signals, and the catalog position that it was read for.
@@ -67,7 +67,7 @@ impl Drop for AwakeCustomer {
 }
 
 impl AwakeCustomer {
-    /// A customer that reads its state with its first request.
+    /// Creates a customer, whose state is loaded when it handles its first request.
     pub(super) fn new(me: CustomerKey, session: Arc<Session>) -> Box<AwakeCustomer> {
         Box::new(AwakeCustomer {
             me,
@@ -88,14 +88,15 @@ impl AwakeCustomer {
         &self.me
     }
 
-    /// Answers a request, or proposes the decision that will.
+    /// Replies to a request directly, or proposes a decision whose receipt will be the reply.
     ///
     /// A future is as large as its largest branch and is copied several times, so the rarer branches are boxed throughout.
     pub(super) async fn handle(&mut self, mut request: Request) -> Result<(), Fault> {
         if let Err(error) = self.load().await {
             return self.respond(request, Err(error)).map(drop);
         }
-        // The offer is decided first, so the two usually share a log entry. The router repeats it unless it is adopted.
+        // Decide a signal's merge offer first, so that both usually share a log entry. The router repeats the offer if it is
+        // not adopted.
         if let Some(offer) = self.offer_with(&request.input)
             && let Err(error) = Box::pin(self.decide(self.own_request(offer).0)).await
         {
@@ -140,7 +141,7 @@ impl AwakeCustomer {
 
     /// Decides a request, unless it repeats an earlier one. Returns whether it was accepted.
     async fn decide(&mut self, request: Request) -> Result<bool, Fault> {
-        // A timer that was armed by a time that stands still would fire early.
+        // The node's time stands still until it is confirmed again. Wait, because a timer set from that time would fire early.
         if self.context.env.clock.has_lapsed() {
             Box::pin(time::until_confirmed(&self.context.env.clock)).await;
         }
@@ -184,7 +185,7 @@ impl AwakeCustomer {
                 return Err(why.into());
             }
             Err(error) => {
-                // Some actors may be ahead of what was decided.
+                // Release the actors, which may hold changes from the decision that failed.
                 self.let_executions_go();
                 self.answer(request, error);
             }

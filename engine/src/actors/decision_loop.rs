@@ -41,7 +41,7 @@ pub async fn run(shard: u16, customers: &ActiveCustomers, keep: usize, failures:
 async fn take(mut turn: Turn, failures: &Failures) -> (Box<AwakeCustomer>, Result<(), String>) {
     let _share = turn.request.responder.share.take();
     let handled = {
-        // Pinning it first saves each wrapper a copy of the whole future.
+        // Pinning the future first saves each wrapper a copy of the whole future.
         let handling = std::pin::pin!(turn.customer.handle(turn.request));
         AssertUnwindSafe(handling).catch_unwind().await
     };

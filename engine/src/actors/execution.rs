@@ -29,7 +29,8 @@ pub struct ExecutionActor;
 
 /// Asks an execution to decide its part of an input.
 pub struct Decide {
-    /// With the execution's first input after waking: its state, which is `None` if this input starts it.
+    /// The execution's state, sent only with its first input after waking. The inner value is `None` if this input starts
+    /// the execution.
     pub wakes_with: Option<Option<Arc<Execution>>>,
     pub input: Arc<Input>,
     /// The customer as it is now.
@@ -44,7 +45,7 @@ pub struct Decide {
     pub target: Option<Box<MigrationTarget>>,
     /// Whether the signal is for other executions, so that this one only sees the change to the customer.
     pub touched: bool,
-    /// How far the supervisor has got with this input.
+    /// How to handle this input, given the panics that it has already caused.
     pub recovery: Recovery,
     /// Receives the part, or `None` if the supervisor gives up. It is dropped only if the supervisor stops.
     pub reply: oneshot::Sender<Option<Result<Decided, Refusal>>>,

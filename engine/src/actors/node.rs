@@ -15,7 +15,7 @@ impl FailureCount {
         *count = (count.0 + 1, Some(crate::clock::wall()));
     }
 
-    /// Their number, and the time of the latest.
+    /// The number of failures, and the time of the latest.
     pub fn get(&self) -> (u64, Option<Time>) {
         *self.0.lock()
     }
@@ -47,7 +47,7 @@ impl Failures {
 pub struct Supervisor {
     /// The parent of the shards' actors.
     pub actor: ActorCell,
-    /// The failures in its tree.
+    /// The failures in the supervision tree.
     pub failures: Arc<Failures>,
 }
 

@@ -23,7 +23,7 @@ pub struct Session {
     /// Receives the replies that have no decision, and so need a leadership check.
     pub confirm: Confirm,
     pub context: Arc<ShardContext>,
-    /// The actors of its executions.
+    /// The pool of execution actors.
     pub executions: ExecutionActors,
     /// Notified when an operator asks for the shard's time to be repaired.
     pub repair_wanted: Notify,
@@ -42,7 +42,7 @@ impl Session {
         context: Arc<ShardContext>,
         supervisor: ActorCell,
     ) -> Session {
-        // After a repair, the epochs of this process stay in the future, but its decisions must not.
+        // Epochs never decrease, so after a time repair the epoch may be in the future. The decision clock must not start there.
         let last_at = context.state.lock().last_at;
         let latest = last_at.max(context.env.clock.now()).plus(NEGLIGIBLE);
         let start = match i64::try_from(epoch) {
@@ -99,7 +99,7 @@ impl Session {
         self.clock.store(now.0, Ordering::Release);
     }
 
-    /// The larger of the node's time and the shard's last `at`.
+    /// The time for the next decision: the node's time, but no earlier than the shard's previous decision.
     pub fn at(&self) -> Time {
         let wall = self.context.env.clock.now().0;
         Time(wall.max(self.clock.fetch_max(wall, Ordering::AcqRel)))

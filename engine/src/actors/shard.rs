@@ -20,7 +20,7 @@ use tokio::time::Instant;
 const PASSIVATE_EVERY: Duration = Duration::from_secs(5);
 /// The number of customers checked per tick, under one lock. Each check reads ten bytes.
 const LOOK: usize = 8_192;
-/// How often an execution may panic on one input before it is set aside.
+/// How many times an execution may panic on one input before it is set aside.
 const ATTEMPTS: u8 = 3;
 
 pub struct ShardActor;
@@ -40,7 +40,8 @@ pub struct ShardArgs {
 }
 
 impl ShardArgs {
-    /// Records an execution's panic and gives its input to a new actor, with a safer task once it has run out of attempts.
+    /// Records an execution's panic and retries its input on a new actor. After [`ATTEMPTS`] panics, the execution is set
+    /// aside instead.
     async fn restart(
         &self,
         myself: ActorRef<Tick>,
@@ -74,7 +75,7 @@ impl ShardArgs {
         let spawn = Actor::spawn_linked(None, ExecutionActor, (), myself.get_cell());
         let (actor, _) = Box::pin(spawn).await?;
         actor.cast(message)?;
-        // It stops after this input. The customer acquires an actor of its own for the next one.
+        // The replacement actor stops after this input. The customer acquires another for its next input.
         let _ = actor.drain();
         Ok(())
     }
@@ -138,7 +139,8 @@ impl Actor for ShardActor {
         myself: ActorRef<Tick>,
         args: ShardArgs,
     ) -> Result<ShardArgs, ActorProcessingErr> {
-        // Shards that started together would otherwise always tick together, and delay signals on every core at once.
+        // Vary the interval by shard. Otherwise, shards that started together would tick together and delay signals on every
+        // core at once.
         let every =
             PASSIVATE_EVERY - Duration::from_millis(20) * u32::from(args.context.shard % 16);
         myself.send_interval(every, || Tick);

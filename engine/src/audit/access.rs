@@ -8,10 +8,10 @@ use sojourn_proto::stored::{AccessChange, Credential, Principal};
 use sojourn_proto::v1::{AuditRow, Profile};
 use std::collections::BTreeSet;
 
-/// The most rows for one change. The last one counts the rest.
+/// The maximum number of rows for one change. The last row says how many were left out.
 const ROWS_MAX: usize = 500;
 
-/// One row for each thing that a change creates, updates or deletes. Routine upkeep has none.
+/// One row for each thing that a change creates, updates or deletes. Routine upkeep produces no rows.
 pub(super) fn rows(
     mut start: AuditRow,
     state: &AccessState,
@@ -23,7 +23,7 @@ pub(super) fn rows(
         start.principal,
         change.put_credentials.iter().find(is_new_session),
     ) {
-        // A login is made by the person whom it identifies.
+        // Attribute a login to the person who owns the new session.
         (start.principal, start.via) = (session.principal, "session".to_owned());
         start.credential.clone_from(&session.id);
     }

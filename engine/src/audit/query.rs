@@ -55,7 +55,7 @@ pub fn position(row: &AuditRow) -> AuditPosition {
 
 fn matches(filter: &AuditFilter, operation: &str, row: &AuditRow) -> bool {
     let pseudonym = filter.pseudonym.as_str();
-    // A name stands for several IDs if it was deleted and used again.
+    // The filter may list several IDs, because a deleted name can be reused.
     let lists = |ids: &str, id: &str| ids.split(',').any(|one| one == id);
     (filter.actor.is_empty() || lists(&filter.actor, &row.principal.to_string()))
         && (operation.is_empty() || row.operation.to_lowercase().contains(operation))

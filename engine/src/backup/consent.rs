@@ -24,10 +24,10 @@ const SIGNALS_KEPT: Span = Span::from_seconds(35 * 24 * 3_600);
 pub struct Logs {
     /// The time of the backup.
     pub backup_at: i64,
-    /// The log of the cluster that made it.
+    /// The log of the cluster that made the backup.
     pub own: Vec<ConsentSpan>,
-    /// The logs of the clusters that are related to that one by restores. Any of them may be a rehearsal, so they can add
-    /// opt-outs but not lift them.
+    /// The logs of other clusters that restores connect to the backup's cluster. Any of them may be a test restore, so they
+    /// can add opt-outs but not lift them.
     pub related: Vec<Vec<ConsentSpan>>,
 }
 
@@ -38,7 +38,7 @@ impl Logs {
     }
 }
 
-/// Recognises a signal when it is resent. An ID is unique only for one customer.
+/// The hash that identifies a resent signal. It includes the customer, because signal IDs are unique only per customer.
 fn signal_hash(workspace: &str, signal: &v1::Signal) -> u64 {
     let customer = signal.identifiers.iter().take(1);
     let customer = customer.flat_map(|first| [first.name.as_str(), first.value.as_str()]);

@@ -27,13 +27,13 @@ pub struct Pages {
     state: Box<dyn Iterator<Item = Result<Part, String>> + Send>,
 }
 
-/// A backup's time decides which older backups are deleted, so an estimate will not do.
+/// The time for a backup. It must be confirmed, because it decides which older backups are deleted.
 fn confirmed_time() -> Result<i64, String> {
     let now = clock::confirmed().ok_or("this node's time is not confirmed yet")?;
     Ok(now.0)
 }
 
-/// Marks a shard that this node owns.
+/// Fixes the log position at which a shard is backed up. This node must own the shard.
 ///
 /// # Errors
 /// The node has lost the shard, or cannot read it now. A retry may succeed.
@@ -72,7 +72,7 @@ pub async fn mark_shard(
     ))
 }
 
-/// Marks the catalog, on the node that owns it.
+/// Takes the catalog's snapshot for a backup. This node must own the catalog.
 ///
 /// # Errors
 /// The node no longer owns the catalog.
@@ -88,7 +88,7 @@ pub async fn mark_catalog(
         .await
         .map_err(|e| e.to_string())?;
     let stored = catalog.state().to_parts();
-    // Read after the state, so that no revision in the state is higher.
+    // Read the index after the state, so that no revision in the state is higher.
     let applied = catalog.group().figures().applied_index;
     let last_row = stored.rest.audit.as_ref().map_or(0, |chain| chain.number);
     let encoded = tokio::task::spawn_blocking(move || (stored.hash(), stored.encode(PAGE_BYTES)));
@@ -174,7 +174,7 @@ impl Pages {
     }
 }
 
-/// Pauses the shard's merges, and returns how many steps it has applied once those in flight have landed.
+/// Pauses the shard's merges, and returns how many steps it has applied once no step is in flight.
 ///
 /// If every shard has the same number at its mark as it had here, and no shard was marked before all were paused, the
 /// marks contain exactly the steps that had been applied at one instant. The pause only makes that likely.

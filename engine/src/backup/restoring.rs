@@ -48,7 +48,7 @@ impl<'a> Restore<'a> {
         let mut state = machine.state.lock();
         self.steps += 1;
         let decision = Decision {
-            // No leadership has the epoch 0.
+            // No leadership has epoch 0, so this ID cannot collide with an owner's decision.
             id: DecisionId {
                 term: position.term + 1,
                 node: position.node,

@@ -14,7 +14,7 @@ use sojourn_proto::stored::{
 };
 use sojourn_proto::v1::{self, RestoreInfo, SendingPause, WorkspaceState};
 
-/// Adding this gives a hook a generation that its renewals have not reached.
+/// Added to a hook's generation to give it a URL that no renewal has used.
 const UNUSED_GENERATION: u32 = 1 << 20;
 
 /// The stops in a catalog, without their log index.
@@ -28,7 +28,7 @@ pub fn snapshot(state: &CatalogState) -> Stops {
             holds_timers: false,
             ..pause.clone()
         });
-    // A restore can undo a deletion, but whatever it brings back is paused.
+    // Record a deleted workspace as paused, so that it sends nothing if a restore brings it back.
     let deleted = state
         .workspaces
         .all()
@@ -149,7 +149,8 @@ fn pause(catalog: &mut Catalog, stops: &Stops, carried: &mut Vec<String>) {
                 JourneyState::Dropped => "dropping signals",
                 JourneyState::Held | JourneyState::Active => "on hold",
             };
-            // Any other mode would refuse the resent entries from before the deactivation.
+            // Always restore a stopped journey as paused. Any other mode would refuse resent entries from before it was
+            // deactivated.
             (journey.state, journey.entries_wait) = (v1::JourneyState::Held as u32, true);
             carried.push(format!(
                 "journey {} in workspace {} was {what}, so its signals and entries wait",

@@ -19,7 +19,7 @@ use tokio::sync::Mutex;
 
 /// The timeout for pausing a shard's merges. The other shards' merges wait meanwhile.
 const PAUSE_WITHIN: Duration = Duration::from_secs(2);
-/// The most choices in one request.
+/// The maximum number of address assignments in one request.
 const CHOICES_PAGE: usize = 16_384;
 
 /// Prepares the new record of a batch from the committed catalog; `None` changes nothing.
@@ -37,7 +37,7 @@ pub trait Cluster: Sync {
         request: BatchRequest,
         within: Duration,
     ) -> BoxFuture<'_, Result<BatchAnswer, String>>;
-    /// Each shard's [choices](super::once::choose), if the batch's broadcast goes to each address once.
+    /// Each shard's [address assignments](super::once::choose), if the batch's broadcast goes to each address once.
     fn choices<'a>(
         &'a self,
         _batch: &'a CatalogBatch,
@@ -267,7 +267,7 @@ pub async fn finish(cluster: &dyn Cluster) -> bool {
             batch.counts = Some(counts);
             batch.reasons.clone_from(&reasons);
         };
-        // The next round tries again.
+        // A failure is ignored, because the next round tries again.
         drop(change(cluster, batch, conclude).await);
     }
     is_at_work

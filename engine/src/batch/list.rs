@@ -13,7 +13,8 @@ pub(super) const PAGE_ENTRIES: usize = 4_096;
 const ENTRY_BYTES: usize = 28;
 /// The size of an entry in a compact list, which stores only its record.
 const COMPACT_BYTES: usize = 8;
-/// A result is one byte, so a list keeps only this many different reasons. Results with further reasons have none.
+/// A result is one byte, so a list keeps only this many different reasons. Results with further reasons are stored without a
+/// reason.
 const REASONS: usize = 240;
 
 /// A listed execution. It is stored as four big-endian numbers.
@@ -178,7 +179,7 @@ impl List {
             };
         }
         if head == self.head && page.number == self.pages.len() as u64 {
-            // A slice would keep the buffer that the log entry arrived in.
+            // Copy the page, because a slice would keep the log entry's whole buffer alive.
             self.pages.push(Bytes::copy_from_slice(&page.entries));
         }
     }
@@ -266,7 +267,7 @@ impl Lists {
         }
     }
 
-    /// Passes the canonical bytes of the lists to a hasher. Without lists, there are none.
+    /// Passes the canonical bytes of the lists to a hasher. Adds nothing if the shard has no lists.
     pub(crate) fn hashed(&self, mut update: impl FnMut(&[u8])) {
         for list in self.to_stored() {
             update(&list.encode_to_vec());

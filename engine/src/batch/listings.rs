@@ -15,7 +15,7 @@ const STALE_AFTER: Duration = Duration::from_secs(300);
 #[derive(Default)]
 pub struct Listings(Mutex<BTreeMap<u64, Slot>>);
 
-/// Has its own lock, which is held during a scan.
+/// One batch's scan. It has its own lock, which is held while scanning.
 type Slot = Arc<Mutex<Option<Listing>>>;
 
 struct Listing {
@@ -55,7 +55,7 @@ impl Listings {
         Ok(listing.next.is_none().then(|| listing.records.clone()))
     }
 
-    /// Drops the scans of all other batches.
+    /// Drops the scans of the batches that are no longer being listed.
     pub(crate) fn retain(&self, is_listing: impl Fn(u64) -> bool) {
         self.0.lock().retain(|batch, _| is_listing(*batch));
     }

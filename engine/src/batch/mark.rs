@@ -20,7 +20,7 @@ const OUTCOME_MASK: u64 = 0b11;
 /// The first batch number that does not fit in a mark.
 const BATCH_LIMIT: u64 = 1 << 28;
 
-/// An execution, a customer or an address in one batch.
+/// What a batch's mark refers to: an execution, a customer or an address.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Subject(u64);
 
@@ -56,7 +56,7 @@ impl Subject {
     }
 }
 
-/// Makes the batches that changed one execution select another too, because that one has taken over its hold.
+/// Copies batch marks from the execution `from` to `to`, which has taken over its hold, so that filters by batch select both.
 pub(crate) fn pass_on(customer: &mut Customer, from: ExecutionId, to: ExecutionId) {
     let marks = customer.activity.batches.iter().filter_map(|&mark| {
         let [old, new] = [from, to].map(|id| Subject::execution(mark >> MARK_SHIFT, id));

@@ -20,20 +20,20 @@ use tokio::time::Instant;
 
 /// The buckets that are read between two checks of the deadline.
 const PAGE: usize = 1_024;
-/// The same, if each member's history is read too.
+/// The number of buckets between deadline checks when each member's history is read too.
 const HISTORY_PAGE: usize = 64;
 
-/// The number of members, or `None` until the shard has computed a revision of the audience.
+/// An audience's number of members on this shard; `None` until the shard has computed `revision`.
 pub fn count(context: &ShardContext, workspace: &str, name: &str, revision: u64) -> Option<u64> {
     let summary = audience::summary(context, workspace);
     let members = summary.members.get(&Key::of(name)).copied();
     (summary.computed >= revision).then(|| members.unwrap_or(0))
 }
 
-/// The newest revision of the audiences that recipients depend on; 0 if none exists.
+/// The highest revision among the audiences that `recipients` includes or excludes; 0 if no such audience exists.
 ///
 /// # Errors
-/// The shard has not computed one of them.
+/// The shard is still computing the members of one of these audiences.
 pub(crate) fn ready_revision(
     context: &ShardContext,
     workspace: &str,
@@ -109,7 +109,8 @@ pub(super) fn list(
     Ok(records.into_iter().map(Entry::member).collect())
 }
 
-/// The signal that starts a member's execution, and reaches no other. `due` is the time of a broadcast's email.
+/// The signal that starts a member's execution. Their other executions don't receive it. `due` is the time of a broadcast's
+/// email.
 pub fn entry_signal(batch: u64, audience: &str, key: &Identifier, due: Option<Time>) -> v1::Signal {
     let mut data = serde_json::json!({ "audience": audience });
     if let Some(due) = due {

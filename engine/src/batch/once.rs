@@ -59,7 +59,7 @@ pub(super) fn has_entered(broadcast: &CatalogBroadcast, customer: &Customer) -> 
         || customer.archived(broadcast.batch, &journey).is_some()
 }
 
-/// Whether an audience looks for those who missed a broadcast, or did not react to it, and this customer entered that
+/// Whether an audience looks for customers who missed a broadcast, or did not react to it, and this customer entered that
 /// broadcast. Only their record then shows what their address received.
 pub(super) fn follows_up(space: &WorkspaceView, audience: &str, customer: &Customer) -> bool {
     let source = space
@@ -84,13 +84,14 @@ pub(super) fn follows_up(space: &WorkspaceView, audience: &str, customer: &Custo
     })
 }
 
-/// Says that a record was assigned an address. It never equals the record's hash, and keeps only 31 bits of the address's.
+/// Encodes the assignment of an address to a record. The result never equals the record's hash, and keeps only 31 bits of
+/// the address's hash.
 fn claim(record: u64, address: u64) -> u64 {
     record ^ ((address >> 32) | 1)
 }
 
-/// Turns each shard's review into the choices that it stores: a claim for one member at each address, if possible one who
-/// may get the email, and the bare hashes of the others' records.
+/// Assigns each address to one member, preferring a member who may get the email. For each shard, returns the `claim` of
+/// every chosen member and the plain record hash of every other member.
 pub fn choose(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
     let mut choices = vec![Vec::new(); reviews.len()];
     let mut members: Vec<(u64, u64, usize)> = Vec::new();
@@ -113,7 +114,7 @@ pub fn choose(reviews: Vec<BatchAnswer>) -> Vec<Vec<u64>> {
     choices
 }
 
-/// How many members would get the email, were it not for another customer at their address.
+/// The number of eligible members who get no email because another customer shares their address.
 pub fn surplus(mut addresses: Vec<u64>) -> usize {
     addresses.sort_unstable();
     let of_address = |sharing: &[u64]| {

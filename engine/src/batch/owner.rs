@@ -201,7 +201,7 @@ async fn select(
     let context = shard.context.clone();
     let selection = context.view().selections.get(&batch).cloned();
     let selection = selection.ok_or("its owner cannot read the batch")?;
-    // During a merge, several records have the same execution. All shards choose the same one to list it.
+    // During a merge, several records have the same execution. All shards choose the same record to list it under.
     let holders: HashMap<ExecutionId, u64> = moving
         .iter()
         .filter_map(|one| Some((one.execution.parse().ok()?, one.record)))

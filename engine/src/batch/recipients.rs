@@ -17,7 +17,7 @@ use sojourn_proto::v1::batch_operation::Enrol;
 use sojourn_proto::v1::{BroadcastContent, MessageEvent, MessageRecord, MessageStatus};
 use tokio::runtime::Handle;
 
-/// A choice of customers. The default chooses nobody.
+/// The rule that selects the recipients. The default selects nobody.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Recipients<'a> {
     audience: &'a str,
@@ -26,12 +26,12 @@ pub struct Recipients<'a> {
     resend_of: &'a str,
 }
 
-/// How a choice of customers treats one of them.
+/// The result of testing one customer against [`Recipients`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Choice {
-    /// They belong on the list.
+    /// Whether the customer belongs on the list.
     pub is_listed: bool,
-    /// They are excluded or need no follow-up, so a broadcast that goes to each address once avoids theirs.
+    /// Whether a once-per-address broadcast must avoid the customer's address, because they are excluded or need no follow-up.
     pub bars_address: bool,
 }
 
@@ -72,7 +72,7 @@ impl<'a> Recipients<'a> {
         Self::new(&enrol.audience, broadcast.map(|broadcast| &**broadcast))
     }
 
-    /// The audiences that the choice depends on.
+    /// The audiences that are included or excluded.
     pub fn audiences(self) -> impl Iterator<Item = &'a str> {
         let own = (!self.everyone).then_some(self.audience);
         own.into_iter()
@@ -84,7 +84,7 @@ impl<'a> Recipients<'a> {
         !self.everyone && self.resend_of.is_empty()
     }
 
-    /// What messages call the list.
+    /// The list's name in notes and error messages.
     pub fn name(self) -> String {
         match self.is_audience() {
             true => format!("audience {}", self.audience),
@@ -94,7 +94,7 @@ impl<'a> Recipients<'a> {
 
     pub(crate) fn is_member(self, customer: &Customer, now: Time) -> bool {
         match self.everyone {
-            // Anonymous visitors can outnumber the others many times over.
+            // "Everyone" requires an email address, because anonymous visitors can far outnumber reachable customers.
             true => customer.address(EMAIL).is_some(),
             false => customer.audiences.is_member(Key::of(self.audience), now),
         }
@@ -107,12 +107,12 @@ impl<'a> Recipients<'a> {
             .any(|name| customer.audiences.is_member(Key::of(name), now))
     }
 
-    /// Whether choosing a customer reads their history.
+    /// Whether this is a resend, for which each customer's history must be read.
     pub(super) fn is_resend(self) -> bool {
         !self.resend_of.is_empty()
     }
 
-    /// Decides about one record. This blocks.
+    /// Decides whether one customer is a recipient. Blocks.
     pub(super) fn choose(
         self,
         shard: &ShardContext,
@@ -126,7 +126,7 @@ impl<'a> Recipients<'a> {
         };
         let view = shard.view();
         let space = view.workspace_or_empty(&record.workspace);
-        // A reader who has left the audience still bars their address.
+        // A customer who opened the original blocks a resend to their address, even after leaving the audience.
         let original = space.broadcasts.get(self.resend_of);
         let has_entered = original.is_some_and(|one| once::has_entered(one, &record.customer));
         if self.is_resend() && (choice.is_listed || has_entered) {
@@ -156,7 +156,7 @@ impl<'a> Recipients<'a> {
             .is_listed)
     }
 
-    /// A resend lists those who got the original, and have reacted neither to it nor to any resend of the same email.
+    /// A resend lists the customers who got the original, and have reacted neither to it nor to any resend of the same email.
     fn by_messages(self, space: &WorkspaceView, events: Vec<MessageEvent>) -> Choice {
         let (messages, original) = (fold(events), journey_name(self.resend_of));
         let first = first_send(space, self.resend_of);

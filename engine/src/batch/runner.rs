@@ -83,7 +83,8 @@ pub(crate) async fn run(shard: &Shard) {
 
 /// Works on one list until it needs nothing more for now.
 async fn work(shard: &Shard, number: u64) {
-    // Results that an earlier leadership of this node proposed are applied before this entry, so none is sent again.
+    // Commit an empty entry as a barrier. Results from this node's earlier leadership are applied before it, so their
+    // commands are not sent again.
     let barrier = batch_step::Step::Results(stored::BatchResults::default());
     insist(shard, number, barrier).await;
     let mut schedule: Option<Schedule> = None;

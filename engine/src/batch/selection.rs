@@ -70,7 +70,7 @@ pub fn signal(batch: u64, signal: &batch_operation::Signal, to: v1::Identifier) 
     }
 }
 
-/// The customers that a shard has in memory at one position. Evicted ones have no execution that a batch could change.
+/// The customers that a shard has in memory at one position. Evicted customers have no execution that a batch could change.
 pub struct Snapshot(Vec<(u64, Slot)>);
 
 impl Snapshot {
@@ -123,8 +123,8 @@ impl Selection {
         })
     }
 
-    /// Explains why the batch does not apply to an execution; `None` if it does. `visited`, `moved` and `batches` are
-    /// not tested, because they stay true once they are.
+    /// Explains why the batch does not apply to an execution; `None` if it does. `visited`, `moved` and `batches` are not
+    /// tested, because an execution that has matched them always will.
     pub fn excludes(
         &self,
         view: &View,

@@ -32,7 +32,7 @@ pub fn enrolment(batch: &CatalogBatch) -> Option<&Enrol> {
     }
 }
 
-/// The start of the record of a new batch that enrols an audience. Its filter only keeps the journey from being deleted.
+/// The initial record of a batch that enrols an audience. Its filter serves only to prevent the journey from being deleted.
 pub fn enrolling(workspace: &str, enrol: Enrol, now: Time) -> CatalogBatch {
     let filter = ExecutionFilter {
         journeys: vec![enrol.journey.clone()],
@@ -64,7 +64,7 @@ pub(crate) fn operation_name(batch: &CatalogBatch) -> &'static str {
     }
 }
 
-/// Ends a batch. One that ends before its lists are complete has no results.
+/// Ends a batch. A batch that ends before its lists are complete has no results.
 pub(crate) fn end(batch: &mut CatalogBatch, state: BatchState, at: Time) {
     batch.set_state(state);
     batch.ended_at = Some(at.0);
@@ -142,7 +142,7 @@ impl Batches {
     /// Checks that no unfinished batch names a version, or with version 0 the journey.
     ///
     /// # Errors
-    /// One does.
+    /// An unfinished batch uses the version or journey.
     pub fn may_delete(&self, workspace: &str, journey: &str, version: u32) -> Result<(), String> {
         let names = |batch: &&CatalogBatch| {
             let migrates = matches!(operation(batch), Some(Operation::Migrate(migration))
@@ -178,7 +178,7 @@ impl Batches {
             *in_workspace += 1;
             kept += 1;
             if !batch.results_dropped {
-                // A batch whose results can never be kept does not displace those of others.
+                // A batch whose results can never be kept does not displace other batches' results.
                 let is_too_large = batch.total() > limits::BATCH_EXECUTIONS;
                 results += if is_too_large { 0 } else { batch.total() };
                 if is_too_large || results > limits::BATCH_EXECUTIONS {

@@ -19,7 +19,8 @@ use sojourn_proto::v1::{BatchState, BroadcastState, Workspace, WorkspaceState};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Every broadcast by workspace and name. A record is kept forever, so that its name is sent once. Cloning is cheap.
+/// Every broadcast by workspace and name. A record is kept forever, so that a broadcast with the same name is never sent
+/// twice. Cloning is cheap.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Broadcasts(Arc<BTreeMap<(String, String), Arc<CatalogBroadcast>>>);
 
@@ -38,7 +39,7 @@ impl Broadcasts {
         workspace: &str,
     ) -> impl Iterator<Item = &'a CatalogBroadcast> + use<'a> {
         let key = |name: &str| (workspace.to_owned(), name.to_owned());
-        // Names are ASCII.
+        // Names are ASCII, so this range covers all of them.
         let own = self.0.range(key("")..key("\u{80}"));
         own.map(|(_, broadcast)| &**broadcast)
     }
@@ -127,7 +128,7 @@ impl CatalogState {
 
 fn copy_progress(broadcast: &mut CatalogBroadcast, batch: &CatalogBatch) {
     if batch.state() == BatchState::Failed {
-        // Nobody has entered, so resuming starts a new batch.
+        // No member has entered yet, so resuming starts a new batch.
         broadcast.set_state(BroadcastState::Paused);
         broadcast.note.clone_from(&batch.note);
         (broadcast.needs_attention, broadcast.batch) = (true, 0);
@@ -149,8 +150,7 @@ pub fn schedule(broadcast: &CatalogBroadcast) -> Schedule {
     )
 }
 
-/// Whether something that was due at a time is too late. Whoever resumes a broadcast wants it sent, so that restarts the
-/// period.
+/// Whether an email that was due at `due` has missed its deadline. Resuming a broadcast restarts the allowed delay.
 pub fn is_late(broadcast: &CatalogBroadcast, due: Time, now: Time) -> bool {
     now > deadline(broadcast, due)
 }
@@ -194,17 +194,17 @@ pub(crate) fn withdrawal(
 /// A change of a broadcast's state.
 #[derive(Clone, Copy, Debug)]
 pub enum BroadcastStep {
-    /// Start its batch, if it is due and has none.
+    /// Start the broadcast's batch, if it is due and has no batch yet.
     Start,
-    /// Stop entering members, and hold the emails of those who have entered.
+    /// Stop enrolling members, and hold the emails of the members already enrolled.
     Pause,
-    /// Continue, optionally with a new ceiling.
+    /// Continue, optionally with a new maximum number of recipients.
     Resume(Option<u64>),
-    /// End it at a user's request.
+    /// End the broadcast at a user's request.
     Cancel,
-    /// End it, because nothing is left to send.
+    /// End the broadcast, because nothing is left to send.
     Finish,
-    /// End it, because it is too late.
+    /// End the broadcast, because its deadline has passed.
     Drop,
 }
 
@@ -319,7 +319,7 @@ fn batch_of(broadcast: &CatalogBroadcast, now: Time) -> CatalogBatch {
 /// Pauses the unfinished broadcasts of a restored catalog, whose batches have just been paused.
 ///
 /// A backup's shards are older than its catalog, so they may still have members or emails of a broadcast that has ended.
-/// Those were dealt with before the restore.
+/// That work was already done before the restore.
 pub fn restore(
     broadcasts: &mut [CatalogBroadcast],
     batches: &mut Option<CatalogBatches>,
@@ -333,7 +333,7 @@ pub fn restore(
                 copy_progress(broadcast, batch);
             }
             broadcast.set_state(BroadcastState::Paused);
-            // An alert quotes the note.
+            // Keep the note of a broadcast that needs attention, because an alert quotes it.
             if !broadcast.needs_attention {
                 broadcast.note = "it was paused because the cluster was restored".to_owned();
             }

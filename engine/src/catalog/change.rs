@@ -106,7 +106,7 @@ impl Catalog {
                     tokio::task::spawn_blocking(move || View::build(&machine.state(), &old)).await;
                 match built {
                     Ok(view) => drop(self.newest.send_replace(Arc::new(view))),
-                    // Let the caller's supervisor report it and try again.
+                    // Let the caller's supervisor report the panic and try again.
                     Err(error) if error.is_panic() => std::panic::resume_unwind(error.into_panic()),
                     Err(error) => tracing::error!(%error, "the catalog's view could not be built"),
                 }
@@ -391,7 +391,7 @@ impl Catalog {
         self.propose(change, actor, until, turn).await.map(Some)
     }
 
-    /// Not generic: its task would be compiled again for each kind of change.
+    /// Proposes a prepared change and waits for it. This is not generic, so that its task is compiled only once.
     async fn propose(
         &self,
         change: stored::catalog_change::Change,
@@ -423,7 +423,7 @@ impl Catalog {
     }
 
     /// Proposes an entry, ends the turn once it is applied, and returns its index. Losing leadership also ends the turn: the
-    /// next owner's barrier follows whatever became of this entry.
+    /// next owner's barrier ensures that this entry is applied or lost before any later change.
     fn commit(
         &self,
         change: stored::catalog_change::Change,

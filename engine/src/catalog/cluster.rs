@@ -20,7 +20,7 @@ pub struct ClusterState {
     pub last_node: NodeId,
     /// The intended voters of each shard.
     pub layout: Option<stored::Layout>,
-    /// The change in progress, or else the last one.
+    /// The membership change in progress, or else the most recent change.
     pub change: Option<stored::ClusterChange>,
     pub last_backup: Option<v1::BackupInfo>,
     /// The backup that the cluster was restored from.
@@ -58,7 +58,7 @@ impl ClusterState {
         Layout::new(stored.version, voters_of(stored)).map_err(|e| e.to_string())
     }
 
-    /// The change that is running or paused, if any.
+    /// The membership change that is running or paused, if any.
     pub fn changing(&self) -> Option<&stored::ClusterChange> {
         let open = |c: &&stored::ClusterChange| {
             matches!(
@@ -83,7 +83,8 @@ impl ClusterState {
     }
 
     pub(super) fn bootstrap(&mut self, index: u64, facts: &stored::Bootstrap) {
-        // Clusters from before multi-node support lack this. Their only node registers its address when it starts.
+        // Clusters from before multi-node support have no node in their bootstrap entry. Their only node registers its
+        // address when it starts.
         if let Some(node) = facts.node.clone() {
             self.first(index, node, facts.shards);
         }

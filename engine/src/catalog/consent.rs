@@ -43,7 +43,7 @@ fn consent_after(customer: &Customer, time: i64) -> bool {
     let Some(at) = consent::resubscribed_at(customer).filter(is_later) else {
         return false;
     };
-    // If two identified customers were merged since, the consent may have been the other one's.
+    // If two identified customers have been merged since, the consent may have come from either of them.
     let is_repeated = |name: &str| customer.owned().filter(|i| i.name == name).count() > 1;
     let mut later = customer.links.linked.iter().filter(|link| link.at > at);
     !later.any(|link| {
@@ -52,7 +52,8 @@ fn consent_after(customer: &Customer, time: i64) -> bool {
     })
 }
 
-/// Consent to email says nothing about a text message's STOP, or about another person's address.
+/// Whether the customer's consent applies to an address. Consent to email overrides neither a STOP reply by text message nor
+/// the opt-out of another person's address.
 fn consent_covers(customer: &Customer, address: &str) -> bool {
     let own = addresses_of(customer, EMAIL);
     let is_own =
@@ -101,7 +102,7 @@ impl CatalogState {
             return false;
         }
         let mut forms = BTreeSet::from([listed.to_owned()]);
-        // Trying a bare number with every calling code would stall the catalog during an import.
+        // Treat a bare number as international, because trying every calling code would stall the catalog during an import.
         if let Some(Phone::International(digits) | Phone::Bare(digits)) = Phone::read(listed) {
             forms.extend(dialling::forms(&Phone::International(digits), None));
         }

@@ -19,9 +19,9 @@ pub struct EntryCaps(BTreeMap<Key, Counter>);
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Counter {
-    /// Shared, so that cloning the catalog does not copy them.
+    /// The tickets that hold a place. They are shared, so that cloning the catalog does not copy them.
     tickets: Arc<BTreeSet<u64>>,
-    /// Set for one day of `per_day`.
+    /// When the counter is dropped. Only the daily counters of `per_day` expire.
     expires: Option<Time>,
     /// Whether a reservation was refused. Only daily counters record this.
     has_refused: bool,
@@ -32,7 +32,7 @@ struct Counter {
 pub struct DailyEntries {
     /// The rule's position in `entry`, from 0.
     pub rule: usize,
-    /// Its `per_day`.
+    /// The rule's daily limit.
     pub per_day: u32,
     /// The places taken today, in all versions. The rule is full if this has reached `per_day`.
     pub taken: usize,
@@ -69,10 +69,11 @@ impl EntryCaps {
         daily.collect()
     }
 
-    /// The result of a reservation, if it changes nothing. Sets only grow, so even a stale replica can tell.
+    /// The result of a reservation that needs no log entry. Places are never released, so even a stale replica answers correctly.
     pub fn known_result(&self, wanted: &EntryReservation) -> Option<bool> {
         let (workspace, journey) = (&wanted.workspace, &wanted.journey);
-        // `at_most` is reserved next and admits no one new, so the entry must not use up the day or count as its excess.
+        // If the rule's total cap (`at_most`) is full, leave the decision to that cap's reservation, which comes next. The
+        // entry then neither takes a daily place nor counts as a daily refusal.
         if let Some(daily) = wanted.daily.as_ref().filter(|daily| daily.total > 0)
             && self.taken(workspace, journey, &daily.total_counter) >= daily.total as usize
         {

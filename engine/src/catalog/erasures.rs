@@ -22,7 +22,7 @@ const LOCATIONS: usize = 32;
 pub struct Erasures {
     /// The encoded erasures by ID, which is also their order in time.
     all: PackedMap,
-    /// Their size in the stored catalog.
+    /// The erasures' size in the stored catalog.
     stored_bytes: usize,
     index: Index,
     open: OpenErasures,
@@ -124,8 +124,8 @@ impl Erasures {
             .collect()
     }
 
-    /// The hashes of that customer's own email addresses. A receipt from before feature level 10 does not tell them from
-    /// other addresses, so all of those count.
+    /// The hashes of an erased customer's own email addresses. Receipts from before feature level 10 don't distinguish
+    /// these, so all of their addresses are returned.
     pub fn emails_of(&self, id: &str) -> Vec<String> {
         let each = self.concerning(id).flat_map(|erasure| {
             let own = erasure
@@ -195,7 +195,7 @@ impl Erasures {
         }
     }
 
-    /// Notes a backup. It has stored the erasures that preceded it, and its location still needs the others.
+    /// Records a backup. Erasures from before the backup are already stored at its location, and later erasures have yet to be.
     pub(super) fn backed_up(&mut self, backup: &BackupInfo) {
         self.locations.retain(|place| *place != backup.place);
         self.locations.push(backup.place.clone());

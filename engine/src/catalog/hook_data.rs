@@ -20,7 +20,7 @@ use sojourn_proto::stored::{self, KeptEvent, RecordLink};
 use std::collections::BTreeMap;
 
 const DAY: i64 = 86_400_000_000;
-/// Records of all hooks together.
+/// The maximum number of records across all hooks.
 pub const RECORDS: usize = if cfg!(test) { 8 } else { 500_000 };
 /// How long a record is remembered after its last link.
 const RECORD_AGE: i64 = 400 * DAY;
@@ -30,13 +30,13 @@ const WAITING_AGE: i64 = 3 * DAY;
 const SETTLING: i64 = 2_000_000;
 /// How long a dropped event is kept.
 const DROPPED_AGE: i64 = 30 * DAY;
-/// Entries in each of a hook's two lists.
+/// The maximum number of entries in a hook's waiting list, and in its dropped list.
 const LIST_ENTRIES: usize = if cfg!(test) { 4 } else { 10_000 };
-/// Bytes in each of a hook's two lists.
+/// The maximum size of a hook's waiting list, and of its dropped list.
 const LIST_BYTES: usize = 16 << 20;
-/// Bytes of the waiting events of all hooks together, and likewise of their dropped events.
+/// The maximum size of all hooks' waiting events together. The same limit applies to their dropped events.
 const ALL_LIST_BYTES: usize = 64 << 20;
-/// Records and events of one hook that one log entry expires, so that apply stays quick.
+/// The most records and events of one hook that a log entry expires, so that apply stays quick.
 const EXPIRED_AT_ONCE: usize = 2_000;
 
 /// The data of all hooks, by workspace and name. Cloning is cheap.
@@ -59,7 +59,7 @@ impl OfHook {
         self.records.len()
     }
 
-    /// The links of the customers who get an event that has a signal. There are none while it must wait.
+    /// The links to the customers who should receive an event's signal; empty while the event must wait.
     pub fn route(&self, event: &KeptEvent) -> Vec<RecordLink> {
         let time = event.signal.as_ref().and_then(|signal| signal.time);
         let time = time.unwrap_or(event.at).min(event.at);
@@ -250,7 +250,7 @@ impl HookData {
         });
     }
 
-    /// Takes from the largest hook until all of them fit, so that a busy hook cannot displace a quiet one.
+    /// Evicts from the largest hook until the total is within `limit`, so that a busy hook cannot displace a quiet hook's data.
     fn shrink(
         &mut self,
         limit: usize,

@@ -110,7 +110,7 @@ pub struct CatalogState {
     pub entry_caps: EntryCaps,
     /// The signals to resend when a restored cluster resumes.
     pub repeats: Vec<stored::RepeatedSignal>,
-    /// What a restore kept of the consent log.
+    /// The time and log positions of the last restore, and the original times of consent signals that may be resent.
     pub restored_consent: Option<Arc<stored::RestoredConsent>>,
 }
 
@@ -141,7 +141,7 @@ pub struct CatalogMachine {
     pub loaded_chunks: AtomicU64,
     /// Holds a second copy of the catalog, for a node that loses its checkpoints.
     pub(super) history: Arc<Store>,
-    /// The latest changes to the suppression list, for the log beside the backups.
+    /// The latest changes to the suppression list, for the consent log that is stored with the backups.
     pub(super) list_journal: Mutex<ListJournal>,
     /// The position of the last change.
     pub position: watch::Sender<u64>,

@@ -13,7 +13,7 @@ pub struct Period {
     pub days: u32,
     /// The revision of its setting.
     pub revision: u64,
-    /// When it was set.
+    /// When the period was set.
     pub set_at: i64,
 }
 

@@ -140,7 +140,7 @@ impl SuppressionFeed {
         key.starts_with(&prefix).then(|| unpack(value))
     }
 
-    /// Removes the changes that a stream can no longer read. The last one keeps its number, but not its address.
+    /// Removes the changes that a stream can no longer read. The newest change keeps its number, but not its address.
     pub(super) fn expire(&mut self, workspace: &str, stream: &str, now: i64) {
         let last = self.last(workspace, stream);
         self.remove_while(workspace, stream, |old| old.at < now - STREAM_KEPT.0);
@@ -215,7 +215,8 @@ impl SuppressionFeed {
         }
     }
 
-    /// Up to `limit` of a stream's changes after a number. Two expired changes stand for any that are no longer kept.
+    /// Up to `limit` of a stream's changes after a number. A range of changes that is no longer kept appears as two
+    /// placeholders marked as expired.
     pub fn page(&self, stream: &CatalogEventStream, after: u64, limit: usize) -> Vec<StreamChange> {
         let bare = |index, at| StreamChange {
             position: Some(StreamPosition { index, customer: 0 }),

@@ -30,11 +30,12 @@ pub struct Suppressions(Arc<BTreeMap<String, List>>);
 struct List {
     /// Maps an [`EntryKey`] to the entry's other fields.
     entries: PackedMap,
-    /// The keys of readable entries, each after the [`fingerprint`] of its hashed address, which is all an erasure has.
+    /// An index of the readable entries: the [`fingerprint`] of the hashed address, then the entry's key. Erasures need it
+    /// because they know only hashes.
     by_hash: PackedMap,
     /// The size of the entries in the stored catalog.
     stored_bytes: usize,
-    /// The number of addresses' entries with a topic.
+    /// The number of entries that are listed under an address and have a topic.
     with_topic: usize,
     /// The number of [customers' choices](is_choice).
     choices: usize,
@@ -194,7 +195,7 @@ impl Suppressions {
         self.count(workspace) - self.list(workspace).choices
     }
 
-    /// Whether any of those has a topic.
+    /// Whether any entry that is listed under an address has a topic.
     pub fn has_topics(&self, workspace: &str) -> bool {
         self.list(workspace).with_topic > 0
     }

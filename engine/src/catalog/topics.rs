@@ -14,9 +14,10 @@ use sojourn_journey::signal::Identifier;
 use sojourn_proto::v1::{GetTopicsRequest, Suppression, TopicChoice};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The reason of an entry which says that a customer has left its topic, which overrides [`JOINED`], or all topics if it has none.
+/// The reason code for a customer's opt-out from the entry's topic, which overrides [`JOINED`]. Without a topic, it covers
+/// all topics.
 pub const LEFT: i32 = 100;
-/// The reason of an entry which says that a customer has subscribed to its topic, or has given consent if it has none.
+/// The reason code for a customer's subscription to the entry's topic. Without a topic, it records general consent.
 pub const JOINED: i32 = 101;
 
 /// Whether entries with this reason belong to a customer rather than to an address.

@@ -42,13 +42,13 @@ pub struct View {
     pub position: u64,
     /// Whether the cluster was restored and has not been resumed. Until then, nothing moves or is sent.
     pub suspended: bool,
-    /// From the backup to the end of the hold, if the cluster was restored with a hold and has been released.
+    /// The period from the backup to the end of the hold, if the cluster was restored with a hold and has been released.
     pub restore_gap: Option<(Time, Time)>,
     /// The rules with which the definitions were compiled.
     pub rules: Rules,
     /// Pauses of outgoing messages.
     pub sending: SendingPauses,
-    /// What a restore kept of the consent log.
+    /// The time and log positions of the last restore, and the original times of consent signals that may be resent.
     pub restored_consent: Option<Arc<sojourn_proto::stored::RestoredConsent>>,
     /// Workspaces by name.
     pub workspaces: BTreeMap<String, WorkspaceView>,
@@ -78,11 +78,11 @@ pub struct WorkspaceView {
     pub allowance: Option<Allowance>,
     /// Whether outgoing actions are captured instead of sent.
     pub sandbox: bool,
-    /// Whether it has an event stream.
+    /// Whether the workspace has an event stream.
     pub has_streams: bool,
-    /// Whether one of them asks for messages.
+    /// Whether any event stream includes message events.
     pub streams_messages: bool,
-    /// Whether one of them asks for consent changes.
+    /// Whether any event stream includes consent changes.
     pub streams_consent: bool,
     /// For how many days history is kept, if it expires by age.
     pub history_days: Option<u32>,
@@ -113,8 +113,8 @@ impl WorkspaceView {
         &self.unreadable
     }
 
-    /// An unreadable journey that may be waiting for a signal: one whose text mentions the signal's type or, if no other
-    /// journey has `matched` the signal, any.
+    /// A journey that fails to compile and may need this signal. Its text must mention the signal's type, unless no other
+    /// journey has `matched` the signal.
     pub fn unreadable_for(&self, kind: &str, matched: bool) -> Option<&Arc<JourneyView>> {
         let mentions =
             |journey: &JourneyView| journey.open_versions().any(|v| v.text.contains(kind));
@@ -163,9 +163,9 @@ impl WorkspaceView {
 #[derive(Debug)]
 pub struct JourneyView {
     pub name: String,
-    /// Whether it takes signals and entries.
+    /// Whether the journey takes signals and entries.
     pub state: JourneyState,
-    /// How it treats entries during and after a deactivation.
+    /// How the journey treats entries during and after a deactivation.
     pub pause: Pause,
     /// Deleted journeys are hidden from lists.
     pub deleted: bool,
@@ -183,7 +183,7 @@ pub struct VersionView {
     /// The author's text.
     pub text: String,
     pub sha256: Vec<u8>,
-    /// When it was published, in microseconds.
+    /// When the version was published, in microseconds.
     pub at: i64,
     pub actor: String,
     pub note: String,
@@ -191,7 +191,7 @@ pub struct VersionView {
     pub tests: String,
     /// Deleted versions are hidden from lists.
     pub deleted: bool,
-    /// Whether its texts are Liquid.
+    /// Whether the version's templates use Liquid.
     pub liquid: bool,
     /// The compiled version, or the reason why this build cannot compile it.
     pub compiled: Result<Arc<Compiled>, String>,
@@ -463,7 +463,7 @@ fn journey_view(
         let known = before.and_then(|b| b.versions.get(&v.version));
         let mut compiled = known.map_or_else(|| compile(v), |k| k.compiled.clone());
         if let Ok(compiled) = &mut compiled {
-            // Versions from before feature level 10 have counted by position.
+            // Versions from before feature level 10 identify the counters of date entries by position.
             let is_earlier = compiled.base.corrected_from != Some(Time(i64::MIN));
             counters.add(compiled, known.is_some() || is_earlier);
             if let Some(fresh) = Arc::get_mut(compiled) {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 /// The workspace that always exists.
 pub const DEFAULT: &str = "default";
-/// The most runs of nodes that one day's usage lists separately. Older ones are added up.
+/// The most node processes that a day's usage lists separately. Older processes are combined into one total.
 const PROCESSES: usize = 256;
 
 /// All workspace records.
@@ -85,7 +85,7 @@ impl Workspaces {
         Arc::make_mut(&mut self.records).insert(workspace.name.clone(), workspace);
     }
 
-    /// Forgets the days that a wrong clock started, which would keep out the reports of the present.
+    /// Drops usage that a wrong clock dated in the future, which would otherwise cause today's reports to be ignored.
     pub(super) fn drop_future_usage(&mut self, report: &UsageReport) {
         let processes = report.workspaces.iter().flat_map(|usage| &usage.processes);
         if let Some(now) = processes.map(|process| Time(process.at)).max() {

@@ -17,8 +17,8 @@ const SETTLE_IMPLAUSIBLE: Span = Span::from_seconds(3_600);
 const PLAUSIBLE_AHEAD: Span = Span::from_seconds(7 * 86_400);
 /// The largest ordinary jump back.
 const PLAUSIBLE_BACK: Span = Span::from_seconds(60);
-/// How far the steady clock may carry the time of a cluster's node between two comparisons. It can be wrong too: the length
-/// of a sleep is read from the hardware clock, and a virtual machine's counter may leap when it is migrated.
+/// How long a cluster's node may rely on its steady clock between two comparisons. Even that clock can be wrong: the length
+/// of a sleep comes from the hardware clock, and a virtual machine's counter may leap when it is migrated.
 pub const LEASE: Span = Span::from_seconds(30);
 /// The longest gap that a reboot explains by itself.
 const REBOOT: Span = Span::from_seconds(3_600);
@@ -52,9 +52,9 @@ impl Reading {
 /// What a peer said about its clocks.
 #[derive(Clone, Copy, Debug)]
 pub struct Sample {
-    /// Its system clock.
+    /// The peer's system clock.
     pub system: Time,
-    /// Its confirmed time, if it has one.
+    /// The peer's confirmed time, if it has one.
     pub confirmed: Option<Time>,
     /// This node's steady clock when it asked.
     pub asked: Span,
@@ -63,7 +63,8 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// Of the offsets that the round trip allows, the one closest to `expected`. A slow response is thus never a jump.
+    /// The offset of a peer's clock. The round trip allows a range of offsets, and this picks the closest to `expected`, so
+    /// that a slow response never looks like a jump.
     fn offset(&self, time: Time, expected: i64) -> i64 {
         let lowest = time.0.saturating_sub(self.answered.0);
         expected
@@ -75,9 +76,9 @@ impl Sample {
 /// How many clocks must agree, including the node's own.
 #[derive(Clone, Copy, Debug)]
 pub struct Quorum {
-    /// To confirm the time of a node that has started.
+    /// The number needed to confirm the time of a node that has started.
     pub start: usize,
-    /// To change a confirmed time.
+    /// The number needed to change a confirmed time.
     pub change: usize,
 }
 
@@ -93,9 +94,9 @@ pub struct Remembered {
 #[derive(Clone, Copy, Debug)]
 struct Jump {
     offset: i64,
-    /// The steady clock when it was first seen.
+    /// The steady clock when the jump was first seen.
     since: Span,
-    /// The node's own time is probably behind, so the timers that it armed would fire early.
+    /// Whether the node stops deciding meanwhile, because its own time is probably behind and new timers would fire early.
     pauses: bool,
 }
 
@@ -117,7 +118,7 @@ pub struct Trust {
 }
 
 impl Trust {
-    /// The state of a node that has just started. Its estimate is the earliest time that it can be.
+    /// The state of a node that has just started. Its estimate is a lower bound on the true time.
     pub fn new(now: Reading, remembered: Option<Remembered>) -> Trust {
         let mut trust = Trust {
             offset: now.offset(),
@@ -171,7 +172,7 @@ impl Trust {
         let peers: Vec<Sample> = peers.iter().filter(is_timely).copied().collect();
         let gap = self.leased_at.map_or(0, |at| now.steady.0 - at.0);
         if gap > LEASE.0 {
-            // As after a reboot, the node only knows the earliest time that it can be.
+            // The lease has ended, so as after a reboot, the node knows only a lower bound on the time.
             self.offset -= gap;
             (self.has_started, self.is_continuous, self.jump) = (false, false, None);
         }
@@ -199,7 +200,7 @@ impl Trust {
         // If the system clock is wrong, the remembered time may still complete a majority.
         let remembered = || with_own(self.offset).filter(|_| self.is_continuous);
         let Some(offset) = with_own(now.offset()).or_else(remembered) else {
-            // Tokens and signatures are checked against the estimate, and a peer's confirmed time is a better one.
+            // Use a peer's confirmed time as the estimate meanwhile, because tokens and signatures are checked against it.
             let estimate = peers
                 .iter()
                 .find_map(|peer| Some(peer.offset(peer.confirmed?, self.offset)));
@@ -287,8 +288,8 @@ pub fn is_within(one: i64, other: i64, limit: Span) -> bool {
     one.abs_diff(other) <= limit.0.unsigned_abs()
 }
 
-/// The offset that at least `quorum` clocks agree on. Of the quorum that agrees best, it takes the end that is closer to
-/// `current`, so the time only moves as far as all of those clocks have.
+/// The offset that at least `quorum` clocks agree on. Within the group that agrees best, this picks the lowest or highest
+/// offset, whichever is closer to `current`, so the time moves only as far as every clock in the group has.
 fn agreed(peers: impl Iterator<Item = i64>, own: i64, quorum: usize, current: i64) -> Option<i64> {
     let mut offsets: Vec<i64> = peers.chain([own]).collect();
     offsets.sort_unstable();

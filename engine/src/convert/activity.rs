@@ -1,4 +1,5 @@
-//! Converts the stored form of a customer's activity. An empty one is not stored, so such records keep their bytes.
+//! Converts the stored form of a customer's activity. Empty activity is omitted, so the encoding of records without any is
+//! unchanged.
 
 use sojourn_journey::activity::{Activity, Occurrences};
 use sojourn_journey::time::Time;

@@ -22,9 +22,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Definitions<'a> {
     /// The workspace's name.
     pub workspace: &'a str,
-    /// For its contact policy.
+    /// Provides the workspace's contact policy.
     pub state: &'a CatalogState,
-    /// For its journeys, endpoints and identity settings.
+    /// Provides the workspace's journeys, endpoints and identity settings.
     pub view: &'a View,
 }
 
@@ -131,7 +131,8 @@ impl<'a> AddressBook<'a> {
         list.extend(field.addresses());
     }
 
-    /// A third party's address counts as the customer's if it is the only way to reach them.
+    /// Whether an address belongs to someone else. A third party's address counts as the customer's if it is the only way to
+    /// reach them.
     fn is_someone_elses(&self, address: &str) -> bool {
         let own = self
             .held
@@ -195,7 +196,7 @@ impl<'a> AddressBook<'a> {
         }
     }
 
-    /// Whether a message for the customer was addressed here.
+    /// Whether a message for the customer was sent to this address.
     pub fn is_recipient(&self, address: &str) -> bool {
         self.declared.contains(address)
             || (self.recipients.contains(address) && !self.is_someone_elses(address))
@@ -211,7 +212,8 @@ impl<'a> AddressBook<'a> {
             if holder == Holder::Customer || *name == self.customer.key.name {
                 all.extend(held.iter().cloned());
             } else if holder == Holder::Unclear || held.iter().any(|one| self.is_recipient(one)) {
-                // A waiting email follows its attribute, so it may have gone to any of these.
+                // A pending email is readdressed when its attribute changes, so it may have gone to any address that the
+                // attribute has held.
                 all.extend(held.iter().filter(is_own).cloned());
             }
         }

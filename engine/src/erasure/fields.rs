@@ -7,10 +7,10 @@ use sojourn_journey::value::Value;
 const EMAIL: &str = "email mail emailaddress";
 const PHONE: &str =
     "phone phonenumber mobile mobilephone cell cellphone tel telephone msisdn sms whatsapp";
-/// Words that say which of a person's addresses it is, but not whose.
+/// Words in a field's name that give the kind of address, such as `work`, but not its owner.
 const NEUTRAL: &str = "e address addresses number no work business home personal private primary secondary main alt \
                        alternate alternative customer user profile login";
-/// Words that fit the customer as well as someone else.
+/// Words in a field's name, such as `billing`, that could refer to the customer or to someone else.
 const PURPOSE: &str =
     "contact account billing invoice shipping delivery notification newsletter marketing";
 const STAFF: &str = "owner manager agent assignee assigned rep staff csm advisor adviser approver reviewer sales \
@@ -168,7 +168,7 @@ impl Field {
         }
     }
 
-    /// Its normalised addresses. Bare digits may be an ID or a date, so they count only under a name for a phone number.
+    /// The field's normalised addresses. Bare digits may be an ID or a date, so they count only under a name for a phone number.
     pub fn addresses(&self) -> Vec<String> {
         let is_phone = || {
             let words = words(&self.name);
@@ -221,7 +221,7 @@ pub(super) fn of(customer: &Customer) -> impl Iterator<Item = Field> {
         .identifiers
         .iter()
         .map(|one| Field::identifier(&one.name, &one.value));
-    // A full record keeps a new address only here.
+    // A record that has reached its limit of identifiers keeps a new address only in `links.latest`.
     let latest = customer
         .links
         .latest

@@ -15,7 +15,7 @@ pub enum Exemption {
     Awaiting,
 }
 
-/// What keeps a customer, if anything.
+/// Why a customer is exempt from erasure for inactivity, if they are.
 pub fn exemption(record: &CustomerState, view: &View) -> Option<Exemption> {
     let customer = &*record.customer;
     let mut runs = customer.runs.iter();

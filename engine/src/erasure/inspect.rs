@@ -23,7 +23,7 @@ use std::collections::{BTreeSet, VecDeque};
 const LISTED: usize = 256;
 /// The most addresses that are reported for one record, besides its current ones.
 const EARLIER_ADDRESSES: usize = 2_000;
-/// The most recent signals that are reported as having passed another record.
+/// The maximum number of recent signals to report that were routed through another record.
 const PASSED: usize = 20_000;
 
 /// Inspects a record. Signals that were decided before `dedup_start` can no longer be repeated. Blocks.

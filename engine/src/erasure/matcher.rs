@@ -23,7 +23,7 @@ use sojourn_proto::stored::Erasure;
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// A shorter value is recognised only under its name.
+/// The minimum length at which a value is matched anywhere. A shorter value matches only under its field name.
 const NOTABLE_BYTES: usize = 4;
 
 /// The ways to recognise a person. Erasures store their hashes, so the numbers must not change.
@@ -41,7 +41,7 @@ enum Term {
     Phone = 5,
     /// The name of an identifier, under which any other value is someone else's.
     Name = 6,
-    /// That name in any spelling, under which another value may also be a vendor's ID for the same person.
+    /// An identifier's name in any spelling, under which another value may also be a vendor's ID for the same person.
     Stem = 7,
 }
 
@@ -57,13 +57,13 @@ impl Term {
 /// How data relates to a person, the closest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Match {
-    /// It has one of their identifiers.
+    /// The data has one of the person's identifiers.
     Identifier,
-    /// It has one of their addresses.
+    /// The data has one of the person's addresses.
     Address,
-    /// It has one of their addresses, but only in a field such as `referrer`. It is erased, but not exported.
+    /// The data has one of the person's addresses, but only in a field such as `referrer`. It is erased, but not exported.
     Bystander,
-    /// It has one of their values, but perhaps by chance, or beside someone else's identifier.
+    /// The data has one of the person's values, but perhaps by chance, or beside someone else's identifier.
     Possible,
 }
 
@@ -78,7 +78,8 @@ impl Match {
 #[derive(Clone, Debug, Default)]
 pub struct Person {
     workspace: String,
-    /// Other people's terms are inverted.
+    /// The hashes of the person's [terms](Term). The terms of other people who share an address are stored with their bits
+    /// inverted.
     terms: BTreeSet<u64>,
     addresses: BTreeSet<String>,
     /// Whether an address alone could also mean someone whom the erasure kept.
@@ -228,14 +229,15 @@ impl Person {
     }
 }
 
-/// The normalised email address or phone number that an identifier is.
+/// An identifier's value as a normalised email address or phone number; `None` if it is neither.
 pub fn address_of(identifier: &Identifier) -> Option<String> {
     let address = normalize(&identifier.value).ok()?;
     let field = Field::identifier(&identifier.name, &identifier.value);
     field.addresses().contains(&address).then_some(address)
 }
 
-/// What events call an identifier. A field that is just called `id` is usually the event's own.
+/// The field name under which events are likely to carry an identifier. Plain `id` becomes `customer`, because an event's
+/// `id` is usually its own.
 fn stem_of(name: &str) -> String {
     fields::stem(name).unwrap_or_else(|| "customer".to_owned())
 }

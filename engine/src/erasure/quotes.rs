@@ -7,7 +7,7 @@ use regex::Regex;
 use sojourn_proto::{stored, v1};
 use std::sync::LazyLock;
 
-/// The last of Sojourn's own words before a quote, with the reply's status.
+/// Matches the end of Sojourn's own text in an error, including the reply's status. The quoted reply follows it.
 static BEFORE_QUOTE: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r" answered 3[0-9]{2}( [A-Z][a-z]+)*| answered [0-9]{3}[^:]*| (was refused|got an unexpected reply): [0-9]{3}| failed: response error").ok()
 });

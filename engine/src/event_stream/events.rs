@@ -1,4 +1,5 @@
-//! The JSON events of a stream, which docs/event-streams.md describes. Receivers rely on their IDs and keys, so only add.
+//! The JSON events of a stream, which docs/event-streams.md describes. Receivers rely on their IDs and keys, so keys may be
+//! added but never changed or removed.
 
 use crate::catalog::WorkspaceView;
 use crate::convert::value::identifier_from;
@@ -47,7 +48,7 @@ pub fn is_relevant(decision: &Decision, workspace: &WorkspaceView) -> bool {
         || super::messages::is_relevant(decision, workspace)
 }
 
-/// The customer whom a decision merges into its own.
+/// The customer that a decision merges into the deciding customer, if any.
 pub(super) fn merge(decision: &Decision) -> Option<v1::StreamMerge> {
     let Cause::Link(step) = &decision.cause else {
         return None;
@@ -80,7 +81,8 @@ pub(super) fn selected(stream: &v1::EventStream, decision: &Decision) -> Vec<Byt
     found
 }
 
-/// Only imported history, and the timers that it made overdue, are decided as of an earlier time.
+/// Whether an event comes from imported history. Only imports, and the timers that they make overdue, are decided as of an
+/// earlier time.
 fn is_imported(decision: &Decision, event: &Event) -> bool {
     event.at < decision.at
         || matches!(&decision.cause, Cause::Signal(sent) if sent.history() != v1::History::Unspecified)

@@ -28,12 +28,12 @@ impl Trim {
         }
     }
 
-    /// Reads it from the decision that expired the history.
+    /// Reads the trim from the decision that expired the history.
     pub fn of(expiry: &Record) -> Result<Trim, Unreadable> {
         Ok(Trim::new(&record_after(&Decision::decode(&expiry.bytes)?)?))
     }
 
-    /// What remains of a record of any age.
+    /// The part of a history record that survives the expiry; `None` if nothing does.
     pub fn apply(&self, record: Record) -> Result<Option<Record>, Unreadable> {
         let (index, sub) = (record.index, record.sub);
         if index >= self.before {
@@ -47,7 +47,7 @@ impl Trim {
     /// What remains of an encoded decision that is older than [`Trim::before`].
     pub fn remainder(&self, bytes: Bytes) -> Result<Option<Bytes>, Unreadable> {
         let decision = Decision::decode(&bytes)?;
-        // Lagging replicas and backups learn from these that the history before them is gone.
+        // Keep erasures and full expiries, which tell lagging replicas and backups that the earlier history is gone.
         if decision.erasure().is_some() || decision.is_expiry() {
             return Ok(Some(bytes));
         }
@@ -57,7 +57,7 @@ impl Trim {
         let mut keeps = parts.map(|part| {
             part.events.iter().any(is_lasting) && self.kept.contains(&decision.execution_id(part))
         });
-        // The steps of a merge say where an execution came from or went.
+        // Keep merge steps if any execution is kept, because they record where it came from or went.
         let is_needed_step = matches!(decision.cause, Cause::Link(_)) && !self.kept.is_empty();
         if !is_needed_step && !keeps.clone().any(|keep| keep) {
             return Ok(None);

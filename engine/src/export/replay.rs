@@ -29,13 +29,13 @@ type Key = (Identifier, String, Option<String>, u32);
 /// An execution that has not ended.
 struct Live {
     execution: Execution,
-    /// The key and revision of the customer from whom it was adopted.
+    /// The key and revision of the customer from whom the execution was adopted.
     adopted_from: Option<(Option<v1::Identifier>, u64)>,
-    /// Its row at the end of the previous export.
+    /// The execution's row at the end of the previous export.
     exported: Option<v1::ExportRow>,
-    /// Its row at the end of the window, and the visit that it was in.
+    /// The execution's row at the end of the window, and the visit that it was in.
     current: Option<(v1::ExportRow, u32)>,
-    /// The merge that it is part of, unless that was declined.
+    /// The merge that is moving the execution, unless the merge was declined.
     handover: Option<v1::ExecutionHandover>,
 }
 
@@ -95,7 +95,7 @@ impl Replay {
             }
             if live.execution.is_ended() {
                 ended(Ending::Execution(&live.execution));
-                // The window ended earlier, so its row from then still counts.
+                // If the execution ended after the export's window, its row as of the window's end is still exported.
                 live.handover = None;
                 self.departed.extend(live.current.is_some().then_some(live));
             } else {

@@ -88,7 +88,7 @@ impl Store {
         id: RecordId,
         index: u64,
     ) -> Result<(), Damaged> {
-        // Another customer may have the same hash.
+        // Keep the records of any other customer with the same hash.
         self.rewrite_before(batch, shard, id.hash, index, |record| {
             Ok(record
                 .owner()

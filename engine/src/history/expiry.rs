@@ -21,12 +21,12 @@ impl Record {
         self.ending().leave.is_some_and(|leave| leave.expires)
     }
 
-    /// Whether the older part of its customer's history expires with it.
+    /// Whether this decision expires the older part of its customer's history.
     pub(crate) fn expires_by_age(&self) -> bool {
         self.ending().leave.is_some_and(|leave| leave.by_age)
     }
 
-    /// The parts of the cause that can end the history before it.
+    /// Decodes only the fields of the decision's cause that mark an expiry or erasure.
     fn ending(&self) -> stored::CauseExpiry {
         let decision = stored::DecisionExpiry::decode(self.bytes.as_ref());
         decision.ok().and_then(|d| d.cause).unwrap_or_default()
@@ -39,7 +39,7 @@ pub(super) fn notes_of(shard: u16) -> [u8; 3] {
 }
 
 impl Store {
-    /// Adds records of one customer to a batch, with a note if they end the history before them.
+    /// Adds one customer's records to a batch. If any is an expiry or erasure, also adds a note to delete the earlier history.
     pub(super) fn put_records(
         &self,
         batch: &mut Batch,
@@ -102,7 +102,8 @@ impl Store {
         )
     }
 
-    /// Follows the expiry by age at `index`, unless an erasure or a later expiry has deleted that decision.
+    /// Deletes the history that the decision at `index` expired by age, unless an erasure or a later expiry has deleted that
+    /// decision.
     fn trim(
         &self,
         batch: &mut Batch,

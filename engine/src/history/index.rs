@@ -15,7 +15,7 @@ use prost::Message;
 use sojourn_journey::time::{Span, Time};
 use sojourn_proto::stored;
 
-/// The format byte before each value in `ended` and `unmatched`. Packed customers have their own.
+/// The format byte before each value in `ended` and `unmatched`. Packed customers have their own format byte.
 pub(super) const FORMAT: u8 = 1;
 
 /// The number of unmatched signals per stored value.

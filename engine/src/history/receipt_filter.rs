@@ -17,7 +17,8 @@ use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 /// A shard gets a filter after this many lookups between two checkpoints, and keeps it while it has a tenth as many.
 const BUSY_LOOKUPS: usize = 1_000;
-/// A checkpoint scans this many receipts for each keyspace that a lookup has had to ask, which takes about as long.
+/// The number of receipts that a checkpoint scans into the filter per keyspace lookup, so that building the filter costs
+/// about as much as the lookups did.
 const SCANNED_PER_PROBE: usize = 4;
 /// The most receipts that one checkpoint scans.
 const SCANNED_MAX: usize = 500_000;
@@ -57,7 +58,8 @@ impl Bloom {
         (&self.words[word as usize], bits)
     }
 
-    // Relaxed is enough: a receipt stays among the waiting ones until after it is added, and those are read under a lock.
+    // Adds a receipt's hash. Relaxed ordering is enough, because the receipt stays in the shard's buffer, which is read
+    // under a lock, until after this call.
     fn add(&self, hash: u128) {
         let (word, bits) = self.place(hash);
         word.fetch_or(bits, Relaxed);
@@ -131,7 +133,7 @@ impl Store {
             Some(state) => (std::mem::take(&mut state.lookups), state.filter.clone()),
             None => return,
         };
-        // Without a filter, lookups read the index, and they report its damage themselves.
+        // On an error, drop the filter. Lookups then read the index, and report any damage themselves.
         let next = self.next_filter(shard, lookups, current).ok().flatten();
         if let Some(state) = self.receipt_filters.0.lock().get_mut(&shard) {
             state.filter = next;
@@ -154,7 +156,7 @@ impl Store {
                 if all > RECEIPTS_MAX {
                     return Ok(None);
                 }
-                // If it filled up during its scan, the shard has more than its share.
+                // A filter that filled up during its initial scan was too small for this shard, so size the next by its count.
                 let too_small = full.filter(|filter| filter.unscanned.is_some());
                 let at_least = too_small.map_or(0, |filter| filter.bloom.added.load(Relaxed));
                 Filter::new(at_least.max(all / self.shards()?.len().max(1)))

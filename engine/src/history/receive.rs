@@ -2,8 +2,8 @@
 //!
 //! Received data is written to its final location immediately, but takes effect only when the mark advances at the end.
 //! Until then, the shard is *ahead*: it has history beyond its mark that is ignored. Those records are deleted before a
-//! checkpoint or another transfer writes there, so that a customer's values never overlap. Index entries are kept,
-//! because they will become true.
+//! checkpoint or another transfer writes there, so that a customer's values never overlap. Index entries are kept, because
+//! they will be valid once the replica catches up.
 //!
 //! [`HistoryCheck`] validates the records.
 

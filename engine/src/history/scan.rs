@@ -24,7 +24,7 @@ pub struct Scan<'a> {
 /// A record that is borrowed from the store.
 #[derive(Clone, Copy, Default)]
 pub struct Scanned<'a> {
-    /// The log index of its entry, and its position in that.
+    /// The log index of the record's entry, and its position within the entry.
     pub position: (u64, u32),
     /// The encoded `stored::Decision`.
     pub decision: &'a [u8],

@@ -26,7 +26,7 @@ const PADDING_BYTES: usize = 4 << 20;
 const PADDINGS: usize = 32;
 /// How long each step waits for flushes, and for readers to release old rows.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// The same once tables are being rewritten, where giving up could waste hours of reading.
+/// The longer timeout that applies once tables are being rewritten, when giving up could waste hours of reading.
 const LONG_PATIENCE: Duration = Duration::from_secs(600);
 /// How long one attempt to pause fjall's worker takes at most.
 const PAUSE_WITHIN: Duration = Duration::from_secs(1);

@@ -92,7 +92,7 @@ impl Store {
         let db = faults.reading("opening it", || {
             let builder = Database::builder(dir)
                 .cache_size(CACHE_BYTES)
-                // A second worker would spin while the first compacts, and the scrub relies on there being one.
+                // A second worker would spin while the first compacts, and the scrub relies on there being only one.
                 .worker_threads(1)
                 .manual_journal_persist(true)
                 .max_journaling_size(JOURNAL_BYTES);
@@ -370,7 +370,7 @@ impl Store {
         self.verify_tables()
     }
 
-    /// The mark of the last checkpoint of a shard.
+    /// A shard's mark, which records the log position up to which its history is stored.
     pub fn mark(&self, shard: u16) -> Result<Option<stored::HistoryMark>, Damaged> {
         self.raw_mark(shard)?
             .map(|value| {

@@ -85,7 +85,7 @@ impl Waiting {
         self.now.streamed.insert((workspace, position), at);
     }
 
-    /// Lists such decisions from a position on. At least the first `limit` are included.
+    /// Lists the decisions that event streams read, from a position on. At least the first `limit` are included.
     pub fn streamed(
         &self,
         workspace: u64,

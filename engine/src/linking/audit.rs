@@ -61,7 +61,7 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
         }
         let links = record.customer.links.linked.iter();
         for link in links.filter(|_| record.linking.state == RecordState::Customer) {
-            // Finishing the merge is one step, and a detach is the next.
+            // Finishing the merge raises the revision by one, so a higher revision means that the record was also detached.
             if revision_of(&link.identifier) > link.revision + 1 {
                 report(format!(
                     "{} was unlinked, but {key} still lists it",

@@ -38,7 +38,7 @@ impl Decision {
     }
 }
 
-/// The terms of the merges that a signal causes, without the two records.
+/// The freeze request for the merges that a signal causes. The caller fills in the two records.
 pub(super) fn terms(signal: &Signal) -> stored::Freeze {
     let cause = LinkCause::Signal {
         source: signal.source.clone(),
@@ -47,7 +47,7 @@ pub(super) fn terms(signal: &Signal) -> stored::Freeze {
     };
     stored::Freeze {
         cause: Some(cause_to(&cause)),
-        // History without a time occurred on arrival, and the adopting record caps this at its own clock.
+        // An imported signal without a time counts as occurring now: the adopting record clamps `i64::MAX` to its own clock.
         history: signal
             .history
             .then(|| signal.time.map_or(i64::MAX, |time| time.0)),
@@ -84,7 +84,7 @@ impl Claim {
         }
     }
 
-    /// The offer that the claimed record owes to `customer`. It omits the state, which is empty.
+    /// The offer that the claimed record must send to `customer`. It omits the state, which is empty.
     pub(crate) fn offer(&self, customer: &Identifier, signal: &Signal) -> stored::Offer {
         stored::Offer {
             merge: Some(merge_to(&self.identifier, CLAIMED)),
@@ -116,11 +116,11 @@ impl Claim {
     ) {
         let record = self.record(customer);
         match reply {
-            // A customer decides such a signal only if it owns the claimed identifier.
+            // A new receipt proves the merge, because the customer decides the signal only once it owns the claimed identifier.
             Reply::Receipt(receipt) if !receipt.duplicate && !receipt.decision.is_empty() => {
                 owed::finish(records, &record, CLAIMED, true).await;
             }
-            // The sender must hear at once that the customer's shard is unavailable.
+            // Leave the merge to the record's owner, so that the sender learns at once that the customer's shard is unavailable.
             Reply::NotOwner | Reply::Unknown(_) => {}
             _ => owed::offer(records, &record, self.offer(&customer.key, signal)).await,
         }

@@ -1,5 +1,5 @@
-//! The requests that a record's owner repeats until they are answered: offers, detaches, and the results of attempts
-//! whose execution has moved. They end only with the leadership, and the next owner derives the first two from the state.
+//! The requests that a record's owner repeats until they are answered: offers, detaches, and the results of attempts whose
+//! execution has moved. They end only with the leadership, and the next owner derives offers and detaches from the state.
 
 use super::{Answer, Pauses, Records, Step, ask, input};
 use crate::bugs::{self, Bug};
@@ -31,8 +31,8 @@ fn record_of(workspace: &str, merge: Option<&stored::MergeId>) -> CustomerKey {
     CustomerKey::new(workspace, identifier_from(key.unwrap_or_default()))
 }
 
-/// Offers a frozen record's state, and finishes the merge according to the answer. The record never resumes without
-/// one, because the other record may have adopted the state.
+/// Offers a frozen record's state, and finishes the merge according to the answer. The record never resumes without an
+/// answer, because the other record may have adopted the state.
 pub async fn offer(records: &dyn Records, frozen: &CustomerKey, offer: stored::Offer) {
     let into = offer.freeze.as_ref().and_then(|f| f.into.as_ref());
     let into = record_of(&frozen.workspace, into);

@@ -34,7 +34,7 @@ pub enum RecordState {
     /// The record decides its own inputs.
     #[default]
     Customer,
-    /// The record has offered its state to another, and decides nothing until that one answers.
+    /// The record has offered its state to another, and decides nothing until it gets an answer.
     Frozen(Box<stored::Freeze>),
     /// The record was merged into another.
     Pointer {
@@ -132,7 +132,7 @@ pub fn apply(
         Step::Detached(merge) => {
             let detaches = &mut record.linking.detaches;
             detaches.retain(|detach| detach.merge.as_ref() != Some(merge));
-            // A frozen record may take this step, and its revision identifies its merge.
+            // Keep the revision: a frozen record may take this step, and its revision identifies the merge in progress.
             return Ok(0);
         }
         Step::Conflicts(_) => return Ok(0),
@@ -142,7 +142,7 @@ pub fn apply(
             conflicts.retain(|conflict| !mentions.concerns(workspace, conflict));
             return Ok(0);
         }
-        // Apply replaces the whole record instead.
+        // An erasure is handled by `tombstone::apply`, which replaces the whole record.
         Step::Erase(_) => return Ok(0),
     }
     record.linking.revision += 1;

@@ -20,7 +20,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
-/// A request that is sent later than this before its deadline could only end with an unknown outcome.
+/// No request is sent with less than this time left before its deadline, because its outcome would be unknown.
 const LAST_MOMENT: Duration = Duration::from_millis(20);
 /// The longest that a signal's reply waits for the merge of its claim to finish.
 const COMPLETION_WAIT: Duration = Duration::from_secs(1);
@@ -54,7 +54,7 @@ pub struct Router<'a> {
     first_reply: Option<Reply>,
 }
 
-/// Prepares a signal for the record of its first identifier. Most signals need no other, and so no [`Router`].
+/// Prepares a signal for the record of its first identifier. Most signals involve no other record, and so need no [`Router`].
 pub fn address_to_first(route: &Route, signal: &mut Arc<Input>) {
     set_routing(signal, first_routing(route));
 }
@@ -151,7 +151,7 @@ impl<'a> Router<'a> {
             if let Some(claim) = routing.claim.take() {
                 self.complete(&claim, &at, &signal, &reply).await;
                 if matches!(reply, Reply::Link(Answer::Unlinked(_))) {
-                    // Completing the merge has made this reply out of date.
+                    // Send the signal again, because the completed merge has made this reply out of date.
                     match self.check_deadline() {
                         Ok(()) => continue,
                         Err(_) => return MERGING,
@@ -362,7 +362,7 @@ impl<'a> Router<'a> {
     }
 }
 
-/// Whether the two were merged between the two reads.
+/// Whether two customers that were read separately have been merged between the reads.
 fn is_same(ours: &Resolved, theirs: &Resolved) -> bool {
     theirs.customer.owns(&ours.customer.key) || ours.customer.owns(&theirs.customer.key)
 }

@@ -19,7 +19,7 @@ use sojourn_proto::v1::MessageEvent;
 /// The characters of a subject that are recorded.
 pub(super) const SUBJECT_CHARS: usize = 200;
 
-/// History stores this as JSON, so only add fields.
+/// The details of a sent email. History stores them as JSON, so fields may be added but never changed.
 #[derive(Clone, Default, Deserialize, Serialize)]
 #[serde(default)]
 pub(crate) struct Delivery {
@@ -28,7 +28,7 @@ pub(crate) struct Delivery {
     pub subject: String,
     pub revision: u64,
     pub language: String,
-    /// Whether the customer has been sent an `email.sent` signal for it.
+    /// Whether an `email.sent` signal has been raised for this email.
     pub signalled: bool,
 }
 
@@ -78,7 +78,7 @@ pub(crate) fn to_store(
     reported(record, input).map(|(.., json)| json)
 }
 
-/// If an input reports that a pending email was sent, its execution, its action's number and the delivery as JSON.
+/// For an input that reports a pending email as sent, returns the execution, the action's number and the delivery as JSON.
 fn reported<'a>(record: &'a CustomerState, input: &Input) -> Option<(&'a Execution, u64, String)> {
     let Input::ActionResult {
         execution: key,

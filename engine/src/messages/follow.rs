@@ -45,7 +45,7 @@ pub(crate) struct Follower<'a> {
     /// Pending and failed messages, by execution and action number.
     unsent: HashMap<(ExecutionId, u64), (Action, MessageEvent)>,
     sent: HashMap<u64, MessageEvent>,
-    /// Each kind of reaction counts once for an email.
+    /// The reactions seen so far, such as opens and clicks. Each kind counts once per email.
     reactions: HashSet<(u64, Kind)>,
     /// The emails that have an `email.sent` signal.
     signalled: HashSet<u64>,
@@ -122,7 +122,8 @@ impl<'a> Follower<'a> {
             }
         }
         self.events.retain(|event| !event.channel.is_empty());
-        // The opens and clicks of such a message have expired, so it would distort every rate.
+        // Ignore messages in expired history that is kept only for a timeline. Their opens and clicks are gone, so they
+        // would distort every rate.
         if decision.is_remainder() {
             self.events.clear();
         }
@@ -161,8 +162,8 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// The details that an action itself has; `None` if it cannot be a message. A webhook or call that is not on a channel
-    /// now has no channel, and so no events, until its result says that it was on one.
+    /// Describes a message from its action alone; `None` if the action cannot be a message. A webhook or call that is not
+    /// currently a contact channel produces no events, unless its result shows that it was a channel at the time.
     fn describe(&self, workspace: &str, action: &Action) -> Option<MessageEvent> {
         let mut message = MessageEvent {
             place: action.place.clone(),
@@ -221,13 +222,13 @@ impl<'a> Follower<'a> {
                 ..
             } => {
                 let (action, message) = self.unsent.get_mut(&(id, *number))?;
-                // Retrying a pending message first gives it up, which is not a real failure.
+                // Drop the failure that precedes the manual retry of a pending message, because the message did not really fail.
                 self.events.retain(|earlier| earlier.email != message.email);
                 self.events.push(occurs(message, Kind::Retried, ""));
                 if *new_key {
                     identify(message, idempotency_key(id, event.number, action));
                 }
-                // An action that could not be rendered has no recipient, and a new one replaces it.
+                // An action that could not be rendered has no recipient, and a new action replaces it.
                 if !action.to.is_empty() {
                     self.events.push(occurs(message, Kind::Waiting, ""));
                 }

@@ -118,7 +118,7 @@ pub(super) fn key_of(hash: u64, record: &CustomerState) -> CustomerKey {
     }
 }
 
-/// The records under these hashes that are due. One that cannot be read does not hold up the others. Blocks.
+/// The records under these hashes that are due. A record that cannot be read does not hold up the others. Blocks.
 fn records_due(context: &ShardContext, hashes: &[u64], now: Time) -> Vec<CustomerKey> {
     let report = |error: &ReadError| {
         tracing::error!(shard = context.shard, %error, "cannot read a record whose audiences are due");
@@ -133,13 +133,13 @@ fn records_due(context: &ShardContext, hashes: &[u64], now: Time) -> Vec<Custome
     found
 }
 
-/// Has each record store its changes, and returns whether all of them did.
+/// Updates the audiences of these records, and returns whether every update succeeded.
 async fn refresh(shard: &Shard, records: Vec<CustomerKey>) -> bool {
     let inputs = Vec::from_iter(records.into_iter().map(|key| (key, Input::Audiences)));
     decide(shard, inputs).await
 }
 
-/// Has these inputs decided in the background, and returns whether all of them were.
+/// Submits these inputs as background work, and returns whether all of them were decided.
 pub(super) async fn decide(shard: &Shard, inputs: Vec<(CustomerKey, Input)>) -> bool {
     let context = &shard.context;
     // Each decision on an evicted record carries the whole record, so checkpoints must keep up.

@@ -16,16 +16,16 @@ use sojourn_journey::time::{Span, Time};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Each expiry stores a copy of the record, so a record has at most this many in a period.
+/// The maximum number of expiries per record in one retention period, because each expiry stores a copy of the record.
 const STEPS: i64 = 10;
-/// The time between two rounds, and after one that was incomplete.
+/// The interval between scans of the shard. An incomplete scan is retried sooner.
 const ROUND: Span = Span::from_seconds(86_400);
 const RETRY: Span = Span::from_seconds(600);
 /// How often the time is read, because it can jump.
 const TICK: Duration = Duration::from_secs(1);
 /// How many buckets are read at a time.
 const PAGE: usize = 512;
-/// How many records expire at a time. Each reads its history on a thread of its own, whose heap stays as large as that made it.
+/// How many records expire concurrently. Each reads its history on a separate thread, whose heap does not shrink afterwards.
 const TOGETHER: usize = 4;
 
 struct Due {
@@ -125,7 +125,8 @@ fn find_due(context: &ShardContext, from: u64) -> Result<(Vec<Due>, Option<u64>)
     Ok((found, next))
 }
 
-/// The moved executions that ended before the cutoff. The record cannot ask itself, because its customer may be reading it.
+/// The executions that moved to another record and ended before the cutoff. This lookup runs outside the record's turn,
+/// because the other record may be waiting to read this record.
 async fn released(context: &ShardContext, due: &Due) -> Vec<ExecutionId> {
     let (workspace, mut released) = (&*due.key.workspace, Vec::new());
     let Some(records) = context.remote.records() else {

@@ -148,7 +148,7 @@ impl Shard {
     async fn discard(self: &Arc<Self>, pause: &v1::SendingPause) -> Result<u64, String> {
         let (shard, scope) = (self.clone(), pause.workspace.clone());
         let journey = pause.discard.clone().unwrap_or_default().journey;
-        // Listing them first spares the messages that journeys create in response to the discard.
+        // List the messages first, so that messages which journeys create in response to the discard are not discarded too.
         let listing = self.context.env.executor.blocking(move || {
             let mut messages = Vec::new();
             shard.each_message(
@@ -173,7 +173,7 @@ impl Shard {
         Ok(count)
     }
 
-    /// Returns whether the message was discarded. One that cannot be is still counted as waiting afterwards.
+    /// Discards a message, and returns whether that succeeded. Otherwise the message still counts as waiting.
     async fn discard_one(
         &self,
         pause: &v1::SendingPause,
@@ -210,7 +210,8 @@ impl Shard {
         false
     }
 
-    /// A listed message with its current attempt, unless it has been settled. One that a merge has moved is returned as listed.
+    /// A listed message with its current attempt, unless it has been settled. A message that a merge has moved is returned
+    /// as listed.
     fn still_pending(&self, listed: &WorkItem) -> Option<WorkItem> {
         let (who, id) = (&listed.customer, listed.execution());
         let state = self.context.state.lock();
@@ -228,7 +229,8 @@ fn may_name_template(slot: &Slot, name: &str) -> bool {
     let Slot::Packed(bytes) = slot else {
         return true;
     };
-    // An action may spell the language differently, and its body may have the name as a number.
+    // Search for the base name only, because an action may spell the language tag differently, or give the name as an
+    // unquoted number.
     let (default, _) = email::template::split_name(name);
     let contains = |part: &[u8]| {
         let mut windows = bytes.windows(part.len().max(1));

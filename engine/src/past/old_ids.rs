@@ -60,8 +60,8 @@ impl OldIds {
             .is_some_and(|list| now <= list.valid_until && list.indexes(id).is_empty())
     }
 
-    /// Makes room by dropping the lists of the next hashes. Unlike dropping the oldest, that keeps some for a file that
-    /// cycles through more customers than fit.
+    /// Caches a list, evicting the lists of the following hashes if necessary. Unlike evicting the oldest, this still gives
+    /// some hits when an import cycles through more customers than fit.
     fn insert(&mut self, hash: u64, list: List) {
         self.bytes += list.bytes();
         let mut dropped = Some(hash);

@@ -18,7 +18,7 @@ use sojourn_proto::stored::{DecisionId, PastPage, PastRequest, PastSignal, cause
 
 /// A page ends with the log entry in which it reaches this size.
 const PAGE_BYTES: usize = 256 << 10;
-/// The same for the number of decisions that it reads, which bounds the time of a request.
+/// A page also ends after reading this many decisions, which bounds the duration of a request.
 const PAGE_DECISIONS: usize = 4_096;
 /// The fields `change`, `parts`, `returned` and `counted` of `stored::Decision`, which say nothing about its signal.
 const EFFECTS: &[u32] = &[8, 9, 14, 40];
@@ -41,13 +41,13 @@ pub(crate) fn read(
     Ok(page)
 }
 
-/// Whether a signal's data is wanted; `None` if not even its time is.
+/// Whether the request needs a signal's data as well as its time; `None` if it does not need the signal at all.
 fn wants_data(request: &PastRequest, kind: &str, occurred: i64) -> Option<bool> {
     let named = request.types.get(kind).map(|from| occurred >= *from);
     named.or(request.all_types.then_some(false))
 }
 
-/// The notices of joining or leaving that a request names. Traces do not have them.
+/// The requested types that are notices of joining or leaving an audience. Traces do not contain these.
 fn notices(request: &PastRequest) -> impl Iterator<Item = &String> {
     request
         .types
@@ -60,7 +60,7 @@ fn needs_messages(context: &ShardContext, request: &PastRequest) -> bool {
         || (request.types.contains_key(SENT_SIGNAL) && context.has(Feature::MessageRecords))
 }
 
-/// Starts a page. The first one has what remains of the signals that have expired.
+/// Starts a page. The first page includes the summary of expired signals.
 fn new_page(record: &CustomerState, request: &PastRequest) -> PastPage {
     let mut page = PastPage::default();
     let expired = record.expired.iter().filter(|_| request.from == 0);
@@ -133,7 +133,7 @@ fn from_history(
     let (mut page, mut bytes, mut count, mut previous) = (new_page(record, request), 0, 0, 0);
     let mut follower = needs_messages(context, request).then(|| Follower::new(context));
     let from = request.from.max(record.complete_from());
-    // A message may have been created on an earlier page.
+    // To follow messages, start from the beginning, because a message may have been created on an earlier page.
     let start = if follower.is_some() { 0 } else { from };
     let skipped = if follower.is_some() { &[] } else { EFFECTS };
     decisions(context, hash, record, start, |index, encoded| {

@@ -57,7 +57,7 @@ struct Counts {
     /// Signals admitted since `measured_at`.
     signals: u64,
     measured_at: Time,
-    /// When the signals admitted so far will have been paid for at the permitted rate, in nanoseconds.
+    /// The time, in nanoseconds, at which the leaky bucket will have drained the signals admitted so far.
     paid_at: i128,
     /// The limit that `paid_at` was calculated with.
     rate_limit: u64,

@@ -4,7 +4,7 @@ use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::{Notify, OwnedSemaphorePermit};
 
-/// Each input of a turn holds this until it has been decided. The turn ends when the last one lets go.
+/// A handle that each input of a scheduler's turn holds until it is decided. The turn ends when the last handle is dropped.
 pub(crate) struct Share {
     permit: Mutex<Option<OwnedSemaphorePermit>>,
     ended: Arc<Notify>,

@@ -17,7 +17,7 @@ const ID_BYTES: usize = 8;
 /// Where a node finds its keys.
 #[derive(Clone, Debug, Default)]
 pub enum KeySource {
-    /// It has none.
+    /// The node has no keys.
     #[default]
     None,
     /// In a file.
@@ -183,7 +183,7 @@ impl Keyring {
     /// Decrypts a value.
     ///
     /// # Errors
-    /// Its key is not among these, or it is damaged or belongs to another scope or name.
+    /// The keyring lacks the value's key, or the value is damaged or belongs to another scope or name.
     pub fn open(&self, scope: &str, name: &str, sealed: &[u8]) -> Result<Vec<u8>, String> {
         let Some(key) = self.all().find(|key| sealed.starts_with(&key.id)) else {
             return Err(format!(

@@ -123,17 +123,18 @@ impl Decision {
         matches!(&self.cause, stored::cause::Cause::Leave(leave) if leave.expires)
     }
 
-    /// Whether the older part of its customer's history [expires](crate::expiry) with it.
+    /// Whether this decision [expires](crate::expiry) the older part of its customer's history.
     pub fn expires_by_age(&self) -> bool {
         matches!(&self.cause, stored::cause::Cause::Leave(leave) if leave.by_age)
     }
 
-    /// Whether it has expired, and remains only for an execution's timeline. It then follows itself, so a rebuild ignores it.
+    /// Whether this decision has expired, and is kept only for an execution's timeline. It then names itself as its
+    /// predecessor, so a rebuild ignores it.
     pub fn is_remainder(&self) -> bool {
         self.previous == Some(self.id)
     }
 
-    /// Whether it leaves the time of the customer's last activity as it is.
+    /// Whether this decision leaves the time of the customer's last activity unchanged.
     pub fn is_passive(&self) -> bool {
         matches!(&self.cause, stored::cause::Cause::Sweep(sweep) if sweep.passive)
             || self.expires_by_age()
@@ -155,7 +156,7 @@ impl Decision {
         }
     }
 
-    /// Whether it corrects times that a wrong clock left in the future.
+    /// Whether this decision corrects times that a wrong clock left in the future.
     pub fn corrects_time(&self) -> bool {
         matches!(&self.cause, stored::cause::Cause::Sweep(sweep) if Reason::of(&sweep.why) == Reason::TimeCorrected)
     }

@@ -32,7 +32,7 @@ pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
         }),
         at: decision.at.0,
         occurred: decision.occurred.0,
-        // This can also be true for a known customer, for example if the signal names another instance.
+        // `no_match` can also be true for a known customer, for example if the signal names another instance.
         no_match: decision.parts.is_empty() && is_signal(decision),
         duplicate: false,
         content_differs: false,

@@ -34,14 +34,14 @@ const DECODED: [u32; 7] = [21, 23, 24, 25, 26, ENDED, 120];
 /// `Kept`, `Seen`, `Unmatched` and `Acted`, which only a signal that reached the execution causes.
 const SIGNS_OF_SIGNAL: [u32; 4] = [13, 14, 22, 38];
 
-/// The executions of one customer. Reuse it for the next.
+/// Collects the executions of one customer at a time, reusing its buffers.
 #[derive(Default)]
 pub(super) struct Executions {
-    /// In order of their start.
+    /// The executions, in the order in which they started.
     all: Vec<Execution>,
-    /// Their indexes, by slot and run on this record.
+    /// Each execution's index in `all`, by slot and run on this record.
     indexes: HashMap<(u64, u32), usize>,
-    /// What the current input did, which is written after the input itself.
+    /// The rows for the current input's effects, which are written after the input's own row.
     variables: Vec<u8>,
     moves: Vec<u8>,
     /// The time of each split that has counted the customer, and its value in [`AFTER_SPLIT`].
@@ -50,7 +50,7 @@ pub(super) struct Executions {
 
 struct Execution {
     rows: Vec<u8>,
-    /// Where the last input starts, if it did nothing but bring values.
+    /// The offset of the last input's row, if that input only supplied column values.
     idle_input: Option<usize>,
     ending: Ending,
 }
@@ -75,8 +75,8 @@ impl Decided<'_> {
 }
 
 impl Execution {
-    /// Adds an input that only brings values. It replaces the previous one if it overwrites all of that one's, so that
-    /// an execution that receives many signals stays small.
+    /// Adds an input that only supplies column values. It replaces the previous such input if it overwrites all of its
+    /// values, so that an execution that receives many signals stays small.
     fn add_idle(&mut self, time: i64, values: Values<'_>) {
         let is_overwritten = |start: &usize| match Rows(&self.rows[*start..]).next() {
             Some(Row::Input {
@@ -219,7 +219,7 @@ impl Executions {
         .write(&mut self.moves);
     }
 
-    /// Returns whether a signal triggered the move.
+    /// Adds the rows for a move, and returns whether a signal triggered it.
     fn moved(
         &mut self,
         event: &[u8],
@@ -307,7 +307,7 @@ impl Executions {
         Ok(self.all.len() - 1)
     }
 
-    /// Writes an input and what it did. Without an execution, whose start may have expired, they are dropped.
+    /// Writes the rows of an input and its effects. They are dropped if the execution is unknown, as when its start has expired.
     fn flush(&mut self, index: Option<usize>, input: Row<'_>, waiting: &mut Vec<u8>) {
         if let Some(execution) = index.map(|index| &mut self.all[index]) {
             let is_idle = self.variables.is_empty() && self.moves.is_empty() && waiting.is_empty();
@@ -327,7 +327,8 @@ impl Executions {
         self.moves.clear();
     }
 
-    /// The record can't say when and how a customer was counted, because a later draw replaces their assignment.
+    /// Adds a row for a split that counted the customer. This must come from history, because a later draw replaces the
+    /// assignment in the record.
     fn assigned(
         &mut self,
         journey: &str,

@@ -19,7 +19,8 @@ const SKIPPED: u32 = 3;
 #[derive(Default)]
 pub(super) struct Messages {
     follower: Follower<'static>,
-    /// Decisions that matter only if a later one has an outcome. Many records have none, and are never decoded.
+    /// Encoded decisions that matter only if a later decision has a message outcome. Many records have no outcome, so theirs
+    /// are never decoded.
     deferred: Vec<u8>,
     events: Vec<MessageEvent>,
 }

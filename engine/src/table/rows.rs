@@ -9,7 +9,8 @@ use prost::encoding::encode_varint;
 use sojourn_journey::identifier::ExecutionId;
 use sojourn_paths::Ending;
 
-// These columns are not requested, and lie beyond any that are. Earlier releases ignore them.
+// These columns are added without being requested, so their indexes lie beyond all requested columns. Earlier releases
+// ignore them.
 /// In an input: identifies a signal that concerned several executions of one journey.
 pub const SHARED: usize = 1_000;
 /// In an execution's last `Variable` row: one of [`ENDINGS`].
@@ -33,7 +34,7 @@ pub enum Row<'a> {
     Linked(u64),
     /// The values of attribute and split columns.
     Constants(Values<'a>),
-    /// A signal. They are in time order. Name 0 is a type that has no number.
+    /// A signal. Signals are in time order. Name 0 is a type that has no number.
     Signal {
         name: u32,
         time: i64,
@@ -58,9 +59,9 @@ pub enum Row<'a> {
     Taken { is_refused: bool },
     /// The input set a variable of the journey.
     Variable(Values<'a>),
-    /// It set the variable in this column to the value that it had.
+    /// The input set this column's variable to the value that it already had.
     Repeated(u32),
-    /// It set the variable in this column to nothing.
+    /// The input cleared this column's variable.
     Cleared(u32),
     /// The execution entered a stage, or ended. `is_caused` is false if a timer that fired with the input moved it.
     Visit {
@@ -171,7 +172,7 @@ impl Row<'_> {
     }
 }
 
-/// Reads encoded rows. The field is what remains of them.
+/// An iterator over encoded rows, which holds the unread bytes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Rows<'a>(pub &'a [u8]);
 

@@ -3,10 +3,10 @@
 use super::rows::{Row, Values};
 use std::ops::Range;
 
-/// The signals of one customer. Reuse it for the next.
+/// Collects the signals of one customer at a time, reusing its buffers.
 #[derive(Default)]
 pub(super) struct Signals {
-    /// The name and time of each, and where its values are.
+    /// Each signal's name and time, and the range of its values in `values`.
     kept: Vec<(u32, i64, Range<usize>)>,
     values: Vec<u8>,
 }

@@ -230,7 +230,7 @@ impl EmailAction {
 }
 
 impl Content {
-    /// Gives uploaded pictures their URLs. Only an email that leaves the server needs absolute ones.
+    /// Replaces the names of uploaded pictures with URLs, which must be absolute only if the email leaves the server.
     pub fn link_pictures(
         &mut self,
         templates: &Library,
@@ -320,7 +320,7 @@ impl Content {
     }
 }
 
-/// The local part of a `Message-ID`. Every attempt has the same one, so receivers can recognise a repeat.
+/// The local part of a `Message-ID`. It is the same for every attempt, so receivers can recognise a repeat.
 pub fn message_id(idempotency_key: &str) -> String {
     hex::encode(&Sha256::digest(idempotency_key.as_bytes())[..16])
 }
@@ -378,7 +378,7 @@ pub(super) fn mailbox(key: &str, address: &str) -> Result<Mailbox, String> {
     let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"@.+-_".contains(&byte);
     let parsed = match address.strip_suffix('>').and_then(|a| a.rsplit_once('<')) {
         Some((name, email)) => named_mailbox(&one_line(name), email.trim()),
-        // Each email's address is read several times, and the general parser is slow.
+        // Fast path for plain addresses: the general parser is slow, and each address is parsed several times.
         None if address.bytes().all(is_plain) => named_mailbox("", address),
         None if address.contains('_') => {
             address.parse().ok().or_else(|| named_mailbox("", address))
@@ -439,7 +439,7 @@ pub(super) fn unquote(text: &str) -> Option<String> {
     Some(content)
 }
 
-/// A header has one line, whatever a value holds.
+/// Collapses a value to a single line, so that it cannot break out of its header.
 pub(super) fn one_line(text: &str) -> String {
     let spaced = text.replace(char::is_control, " ");
     spaced.split_whitespace().collect::<Vec<_>>().join(" ")

@@ -52,7 +52,7 @@ fn numeric(text: &str) -> Option<(String, &str)> {
     Some((character.unwrap_or('\u{FFFD}').to_string(), rest))
 }
 
-/// The same for a named reference.
+/// Parses a named reference such as `amp`, and returns its characters and the text after the name.
 fn named(text: &str) -> Option<(String, &str)> {
     let end = text.find(|c: char| !c.is_ascii_alphanumeric());
     let (name, rest) = text.split_at(end.unwrap_or(text.len()));

@@ -22,8 +22,8 @@ pub const PREVIEW_PATH: &str = "/mail/preview";
 pub const PREFERENCES_QUERY: &str = "view=preferences";
 /// The key in [`MailLink::about`] that holds when the message was sent.
 const SENT_AT: &str = "sent_at";
-/// A link that may get a token costs this many bytes of the budget, besides its destination, even if it gets none. Previews
-/// have no tokens, and must fail where sending would.
+/// The budget charged for each link that could carry a token, in addition to its destination. Previews have no tokens but
+/// are charged too, so that they fail whenever sending would.
 const TOKEN_BYTES: usize = 768;
 
 /// What a link is for.
@@ -63,13 +63,14 @@ pub struct MailLink {
     pub workspace: String,
     /// The customer whose execution sent the email.
     pub customer: Identifier,
-    /// The idempotency key of its action.
+    /// The idempotency key of the action that sent the email.
     pub key: String,
-    /// Which email it was, for the signal's data.
+    /// The fields that identify the email, which become the data of the link's signal.
     pub about: BTreeMap<String, Value>,
     /// The destination of a tracked link.
     pub url: String,
-    /// `None` before feature level 9. Nodes of those levels can read neither this nor an encrypted link.
+    /// What was known about the reader; `None` before feature level 9, where nodes can read neither this field nor an
+    /// encrypted link.
     pub provenance: Option<Provenance>,
 }
 
@@ -308,12 +309,13 @@ pub(super) fn link_of(
 ) -> MailLink {
     let now = crate::clock::wall();
     about.insert(SENT_AT.to_owned(), Value::String(now.to_string()));
-    // Only links with a version are counted, so the counts have no opens of emails that they do not have as sent.
+    // Opens and clicks are counted only for links with a version. Add the version only if sends are counted too, so that no
+    // email counts as opened but not sent.
     let shard = attempt.shard.as_ref();
     if shard.is_some_and(|shard| shard.has(Feature::MessageCounts))
         && let Some(sender) = attempt.snapshot()
     {
-        // The attempt's copy of the action may have been readdressed, and would then not be recognised.
+        // Look up the version with the stored action, because the attempt's copy no longer matches if its address has changed.
         let mut owed = sender.execution.owed.iter();
         let decided = owed.find(|owed| owed.number == attempt.number);
         let action = decided.map_or(&attempt.action, |owed| &owed.action);

@@ -17,7 +17,7 @@ pub fn token(data: &[u8]) -> String {
     hex::encode(&Sha256::digest(data)[..16])
 }
 
-/// The path at which every node serves a picture. The revision keeps caches from showing one that has been replaced.
+/// The path at which every node serves a picture. The revision keeps caches from showing a picture that has been replaced.
 pub fn path(picture: &CatalogDraft) -> String {
     let (workspace, token, name) = (&picture.workspace, &picture.text, &picture.journey);
     format!("/mail/i/{workspace}/{token}/{name}?v={}", picture.revision)

@@ -39,10 +39,10 @@ const BREAKER_PAUSE_MS: u32 = 5_000;
 const IDLE: Span = Span::from_seconds(60);
 /// A connection that has been idle for less than this is reused without a `NOOP`.
 const FRESH: Span = Span::from_seconds(2);
-/// The wait for the reply to a command, for each attempt so far. Giving up is safe until the message itself is sent, and
-/// later attempts are patient enough for a slow relay.
+/// The timeout for the reply to an SMTP command, multiplied by the attempt's number to accommodate slow relays. Timing out
+/// is safe until the message itself is sent.
 const COMMAND: Duration = Duration::from_secs(30);
-/// The limit of that wait (RFC 5321, 4.5.3.2).
+/// The maximum timeout for an SMTP command (RFC 5321, 4.5.3.2).
 const COMMAND_MAX: Duration = Duration::from_secs(300);
 /// The wait for the first reply on a reused connection, after which a new one is opened.
 const REUSED: Duration = Duration::from_secs(10);
@@ -282,7 +282,7 @@ impl Relay {
             {
                 return Ok(connection);
             }
-            // The others are older, and checking a silent one takes seconds.
+            // Drop the older idle connections too, because probing each dead connection takes seconds.
             self.idle.lock().retain(|(_, used)| *used > since);
         }
         self.connect().await
@@ -308,7 +308,7 @@ impl Relay {
         Connection::open(target, || self.tls(target), login).await
     }
 
-    /// Loading the machine's CA certificates is slow, so the first success is kept.
+    /// The TLS settings, cached after the first success because loading the machine's CA certificates is slow.
     fn tls(&self, target: &Target) -> Result<TlsParameters, String> {
         if let Some(tls) = self.tls.get() {
             return Ok(tls.clone());
@@ -362,7 +362,7 @@ impl Relay {
         let reusable = match result {
             Ok(Ok(_)) => Some(connection),
             Ok(Err(_)) => connection.reset().await,
-            // If it is throttled twice in a row, the limit may be the connection's own.
+            // Reuse a throttled connection only once, because the relay's limit may apply per connection.
             Err(ref error)
                 if error.fault == Fault::Throttled
                     && !is_closing(error)

@@ -83,7 +83,7 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
         }
         // Amazon SES does not say which of the message's addresses is malformed.
         (5, _, None) if code == 554 && mentions(&MALFORMED_ADDRESS) => Fault::Message,
-        // These statuses say nothing beyond the reply code, so the wording has to.
+        // These statuses add nothing to the reply code, so classify the reply by its wording.
         (5, SmtpStep::Recipient, None | Some((0 | 5, _) | (1, 0))) if !about_us => {
             let unknown = [
                 "unknown user",

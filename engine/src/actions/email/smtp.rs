@@ -18,7 +18,7 @@ use std::time::Duration;
 
 /// The longest wait for a new connection to be ready.
 const HANDSHAKE: Duration = Duration::from_secs(60);
-/// The longest wait for a reply that the relay needs no time for.
+/// The timeout for `NOOP` and `RSET`, which a relay answers immediately.
 const BRIEF: Duration = Duration::from_secs(5);
 /// The most characters of a reply that are kept for timelines.
 const REPLY_CHARS: usize = 400;
@@ -69,9 +69,9 @@ pub(super) struct Target {
 pub(super) struct Connection {
     smtp: AsyncSmtpConnection,
     timeout: Duration,
-    /// Whether it has started a message before. A relay may close a connection after any message.
+    /// Whether the connection has started a message before. A relay may close a connection after any message.
     pub is_reused: bool,
-    /// Whether its latest message was throttled.
+    /// Whether the connection's latest message was throttled.
     pub was_throttled: bool,
 }
 
@@ -201,7 +201,7 @@ impl Connection {
             self.smtp.command(Data),
         )
         .await?;
-        // Giving up early here would send a duplicate of a message that the relay goes on to deliver.
+        // Use the full timeout: the relay may still deliver a message that timed out, and the retry would duplicate it.
         let transfer = self.smtp.message(message);
         let reply = expect(SmtpStep::Data, MESSAGE, &[250], to, self.timeout, transfer).await?;
         self.was_throttled = false;

@@ -61,7 +61,7 @@ pub struct Template {
 
 /// The language that a template is written in.
 pub(super) enum Language {
-    /// Its name or its `Language` line gives the language, and formats follow it.
+    /// The template's name or `Language` line gives the language, which also determines how values are formatted.
     Declared(String),
     /// The language of the journey or workspace.
     Assumed(String),

@@ -31,7 +31,7 @@ async fn the_order_is_that_of_the_queue_whichever_is_polled_first() {
     let places: Vec<Ticket> = (0..20).map(|_| limiter.enqueue(Normal)).collect();
     let order: Arc<Mutex<Vec<usize>>> = Arc::default();
     let mut tasks = tokio::task::JoinSet::new();
-    // Poll them in reverse order.
+    // Poll the tickets in reverse order.
     for (n, place) in places.into_iter().enumerate().rev() {
         let order = order.clone();
         tasks.spawn(async move {
@@ -199,7 +199,7 @@ async fn a_gone_endpoint_gets_nothing_until_it_is_saved_again() {
     assert_eq!(shown.breaker(), v1::Breaker::Open);
     assert!(shown.disabled && shown.open_until.is_none());
     assert_eq!((shown.waiting, shown.error.as_str()), (1, "410 Gone"));
-    // The catalog records it too, so every node knows, even after a restart.
+    // The catalog also records that the endpoint is disabled, so every node knows, even after a restart.
     let disabled = v1::Endpoint {
         disabled: Some(v1::EndpointDisabled {
             at: 7,

@@ -30,7 +30,7 @@ pub type Prediction = Result<Time, Refusal>;
 /// Why a message would not be sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
-    /// The name in the API.
+    /// The reason's machine-readable name in the API.
     pub code: &'static str,
     pub reason: String,
 }
@@ -111,9 +111,9 @@ impl Forecast<'_> {
         }
     }
 
-    /// Predicts each of a journey's messages to the customer. Those that a new execution, `started`, has pending get the full
-    /// check. Later ones have no time or text yet, so caps and missing values do not count against them. Messages on the
-    /// branches that it has not taken are left out.
+    /// Predicts each of a journey's messages to the customer. Messages pending in the new execution `started` get the full
+    /// check. Later messages have no time or text yet, so they are not checked for caps or missing values. Branches that the
+    /// execution has not taken are left out.
     ///
     /// # Errors
     /// The customer's history cannot be read.

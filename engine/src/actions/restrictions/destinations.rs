@@ -49,7 +49,7 @@ impl Hosts {
         };
         let (number, length) = bits(address);
         let prefix = prefix.map_or(Some(length), |prefix| prefix.parse().ok())?;
-        // 10.1.2.3/16 is a mistake in either the address or the prefix.
+        // Reject a network with host bits set, such as 10.1.2.3/16: either its address or its prefix is wrong.
         let is_start = number.checked_shl(prefix).unwrap_or(0) == 0;
         (prefix <= length && is_start).then_some(Hosts::Network(address, prefix))
     }

@@ -19,7 +19,7 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 impl Scheduler {
-    /// Begins an attempt, or queues it behind those that wait already. Returns false if the queue has no room.
+    /// Begins an attempt, or queues it behind the waiting attempts. Returns false if the queue has no room.
     pub(super) fn attempt(
         &mut self,
         who: &CustomerKey,
@@ -98,7 +98,7 @@ impl Scheduler {
         })
     }
 
-    /// The queue of an action's endpoint; none where it needs none, or the endpoint does not exist.
+    /// The queue of an action's endpoint; `None` if the action uses no endpoint, or the endpoint does not exist.
     fn limiter(&self, who: &CustomerKey, action: &Action) -> Option<Arc<EndpointLimiter>> {
         if !action.kind.has_endpoint() {
             return None;
@@ -108,7 +108,7 @@ impl Scheduler {
 
     fn spawn(&mut self, attempt: Attempt, queue: QueueKey) {
         let runner = self.runner.clone();
-        // Tasks start in any order, so the place is taken here.
+        // Join the endpoint's queue before spawning, because tasks start in any order.
         let limiter = self.limiter(&attempt.customer, &attempt.action);
         let place = limiter.map(|limiter| limiter.enqueue(queue.0));
         let (context, action) = (self.context.clone(), attempt.action_id());
@@ -150,7 +150,8 @@ impl Scheduler {
     pub(super) fn attempted(&mut self, attempt: Attempt, result: Option<AttemptResult>) {
         let action = attempt.action_id();
         self.priorities.remove(&action);
-        // After a merge, the surviving customer waits for the result of a recalled attempt too.
+        // If the customer is being merged, report a recalled attempt as deferred, because the surviving customer waits for
+        // its result.
         let result = result.or_else(|| {
             let has_moved = attempt.snapshot().is_none_or(|known| known.is_frozen);
             has_moved.then(|| AttemptResult::Deferred {
@@ -175,7 +176,7 @@ impl Scheduler {
         let id = attempt.execution();
         match &result {
             _ if !attempt.action.kind.is_outgoing() => self.free_slot(&action),
-            // These took no effect, and would be recorded twice if they were resubmitted.
+            // Don't keep these results: the action had no effect, and resubmitting would record them twice.
             AttemptResult::Deferred { .. } | AttemptResult::Postponed { .. } => {}
             result => attempt.keep(result.clone()),
         }

@@ -18,7 +18,8 @@ use std::sync::Arc;
 
 /// How often a paused message, timer or entry is looked at, in case its journey is dropped or deleted during the hold.
 const WHILE_PAUSED: Span = Span::from_seconds(60);
-/// How long a timer may wait for a held notice once that is released and due, and its shard has an owner.
+/// How long a timer waits for an audience notice that was held after a restore. The wait starts once the notice is released
+/// and due, and the shard has an owner.
 const NOTICES_FIRST: Span = Span::from_seconds(600);
 
 impl Scheduler {
@@ -68,7 +69,8 @@ impl Scheduler {
         next
     }
 
-    /// Whether a resent signal has changed a membership, and an execution must hear of that before its overdue timers fire.
+    /// Whether a signal resent after a restore has changed an audience membership, which the execution must learn before its
+    /// overdue timers fire.
     fn awaits_held_notice(
         &self,
         customer: &CustomerState,
@@ -174,7 +176,8 @@ impl Scheduler {
             let action = (who, key, owed.number);
             if self.attempting.contains(&action) {
                 self.lag.saw_action(owed, now);
-                // The result that postpones it may be applied but not answered yet.
+                // Treat a running message as postponed, because a result that postpones it may be applied before the
+                // scheduler gets the reply.
                 if owed.action.kind.can_be_message() {
                     self.postponed.insert(hash);
                 }
@@ -240,7 +243,7 @@ impl Scheduler {
                         allowance.count(Daily::Actions, 1, now);
                     }
                 }
-                // A worker is already sending it, so wait for the actual result.
+                // A worker is already handling the call, so wait for the actual result.
                 _ if is_work && self.board.is_leased(&item()) => work.push(item()),
                 (Standing::Queued, _) if !self.context.may_send(&customer.workspace) => {
                     self.block(&ours.0);
@@ -336,7 +339,7 @@ mod tests {
             // A new owner gives it another ten minutes.
             (110, 30, 200, 209, true),
             (110, 30, 200, 210, false),
-            // It could not have settled before the timer.
+            // The notice could not have settled before the timer.
             (110, 90, 0, 121, false),
             // The change came after the release.
             (121, 30, 0, 122, false),

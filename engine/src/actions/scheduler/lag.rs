@@ -51,7 +51,7 @@ impl LagTracker {
         }
     }
 
-    /// Replaces a bucket's entries with the findings. An action that was already queued keeps its time.
+    /// Replaces a bucket's entries with the timers and actions just seen. An action that was already queued keeps its time.
     pub(super) fn examined(&mut self, hash: u64) {
         self.overdue.note(hash, self.found_overdue.take());
         let before = self.dequeue(hash);
@@ -71,7 +71,7 @@ impl LagTracker {
             .insert(hash, self.found_queued.drain(..).collect());
     }
 
-    /// Forgets a bucket that has nothing due any more. Any other is about to be examined again.
+    /// Forgets a bucket that has nothing due any more. A bucket with due work is about to be examined again.
     pub(super) fn changed(&mut self, hash: u64, due: Option<Time>, context: &ShardContext) {
         let is_tracked = self.queued.contains_key(&hash) || self.overdue.has_time(hash);
         if is_tracked && due.is_none_or(|due| due > context.env.clock.now()) {

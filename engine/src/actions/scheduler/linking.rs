@@ -1,4 +1,4 @@
-//! Sends the offers and detaches that records owe, and forwards the results of attempts whose execution has moved.
+//! Sends records' pending merge offers and detach requests, and forwards the results of attempts whose execution has moved.
 
 use super::Scheduler;
 use crate::actions::contact;
@@ -37,7 +37,8 @@ pub(super) enum LinkJob {
 }
 
 impl Scheduler {
-    /// Notes a decision. A claimed record is left to its router for a moment, but a new owner offers it at once.
+    /// Schedules a customer after an applied decision. For a claim, the router first gets a grace period to complete the
+    /// merge. A new owner offers the record at once.
     pub(super) fn applied(&mut self, decision: AppliedDecision) {
         if decision.is_claim {
             let until = Instant::now() + CLAIM_GRACE;
@@ -60,8 +61,7 @@ impl Scheduler {
         Duration::MAX
     }
 
-    /// Starts the requests that a record owes. A frozen record keeps its tasks, and the calls that workers have taken,
-    /// in `work`.
+    /// Starts a record's pending offer and detach requests. For a frozen record, adds its tasks and leased calls to `work`.
     pub(super) fn examine_links(
         &mut self,
         hash: u64,

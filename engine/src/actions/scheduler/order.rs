@@ -18,7 +18,7 @@ pub(super) fn waiting(view: &View, customer: &CustomerState) -> HashSet<(usize, 
     if pending.len() < 2 {
         return HashSet::new();
     }
-    // This agrees with the order within a list of actions, so two actions never wait for each other.
+    // This sort order agrees with the order within a list of actions, so two actions never wait for each other.
     pending.sort_by_key(|(position, owed)| (owed.decided, *position, owed.number));
     let space = view.workspace(&customer.workspace);
     let mut busy = HashSet::new();

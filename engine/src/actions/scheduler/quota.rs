@@ -19,21 +19,21 @@ pub(super) fn allowance<'a>(view: &'a View, workspace: &str) -> Option<&'a Allow
     view.workspace(workspace)?.allowance.as_ref()
 }
 
-/// Whether an execution is so close to its limit of pending actions that holding them back could lose the next one.
+/// Whether an execution is so close to its limit of pending actions that delaying them could cause its next action to be lost.
 pub(super) fn is_congested(execution: &Execution) -> bool {
     let bytes = execution.owed.iter().map(|owed| owed.action.body.len());
     execution.owed.len() > OWED_ACTIONS / 2 || bytes.sum::<usize>() > OWED_BYTES / 2
 }
 
 impl Scheduler {
-    /// Sets a customer aside until a quota has room again or, without one, until the workspace is restored.
+    /// Sets a customer aside until a quota has room again or, if `quota` is `None`, until the workspace is restored.
     pub(super) fn park(&mut self, quota: Option<Daily>, who: &CustomerKey, execution: &Execution) {
         let parked = self.parked.entry((who.workspace.clone(), quota));
         let since = execution.visit.began.at;
         parked.or_default().insert(who.hash, since);
     }
 
-    /// Wakes the customers that can continue. Those who have been in their stage longest go first, so that a backlog of
+    /// Wakes the customers that can continue. Customers who have been in their stage longest go first, so that a backlog of
     /// more than a day's quota starves no one.
     pub(super) fn unpark(&mut self, now: Time) {
         if self.parked.is_empty() {

@@ -17,7 +17,7 @@ pub(crate) const DECISIONS: usize = 80;
 const LONGEST: Duration = Duration::from_millis(100);
 /// A turn stops counting as in flight after this long. It must exceed the time of a commit on a busy node.
 const LONGEST_IN_FLIGHT: Duration = Duration::from_millis(500);
-/// How long a backlog waits for signals before each turn. A node that always has some in flight must still fire its timers.
+/// How long a backlog waits for signals before each turn. A node that always has signals in flight must still fire its timers.
 const GIVE_WAY: Duration = Duration::from_millis(4);
 /// The permits that a turn takes. It keeps one until its inputs are answered, and returns the other once they are decided.
 const PERMITS: u32 = 2;
@@ -86,7 +86,7 @@ pub(super) struct Turns {
 }
 
 impl Turns {
-    /// Shares the turns in `all` with the node's other shards.
+    /// Creates a scheduler's turns. The semaphore `all` is shared with the node's other shards.
     pub fn new(all: Option<Arc<Semaphore>>) -> Turns {
         Turns {
             all,
@@ -137,7 +137,8 @@ impl Turns {
         turn.is_some_and(|turn| turn.started < DECISIONS)
     }
 
-    /// The permit for [`Self::begin`], if this shard is waiting for a turn. `requests` are those of the whole node.
+    /// The permit for [`Self::begin`], if this shard is waiting for a turn. `requests` counts the whole node's requests in
+    /// flight.
     pub fn next(
         &self,
         requests: &Arc<Requests>,
@@ -185,7 +186,7 @@ impl Turns {
     fn forget_ended(&mut self) {
         self.current
             .take_if(|turn| turn.share.strong_count() == 0 || turn.begun.elapsed() >= LONGEST);
-        // The current turn may still fire.
+        // Keep the current turn even if all its inputs are answered, because it may fire more timers.
         let current = self
             .current
             .as_ref()

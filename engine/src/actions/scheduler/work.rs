@@ -23,7 +23,7 @@ impl Scheduler {
         owed: &Owed,
         item: impl Fn() -> WorkItem,
     ) -> Option<String> {
-        // A new owner of the shard starts with an empty board.
+        // A new owner starts with an empty board, so a task counts as new only if its customer changed during this leadership.
         let is_new = owed.action.kind.goes_to(Destination::Person)
             && owed.attempts == 0
             && customer.last_at >= self.blocked.started

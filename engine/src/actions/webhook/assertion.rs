@@ -32,7 +32,7 @@ pub(super) fn sign(oauth: &OAuth2, credential: &str, now: i64) -> Result<String,
     if let Some(id) = oauth.key_id.as_deref().or(file["private_key_id"].as_str()) {
         header["kid"] = json!(id);
     }
-    // No decision depends on it, so simulations need not reproduce it.
+    // No decision depends on this random ID, so simulations need not reproduce it.
     #[allow(clippy::disallowed_methods)]
     let unique: [u8; 16] = rand::random();
     let mut claims = json!({

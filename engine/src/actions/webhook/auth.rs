@@ -181,7 +181,7 @@ impl Exchange<'_> {
         let text = |key: &str| body[key].as_str().filter(|text| !text.is_empty());
         // Some servers refuse with status 200, so the token's presence decides.
         let Some(access_token) = text("access_token").filter(|_| status.is_success()) else {
-            // The rest of the response could contain a token.
+            // Quote only the error fields, because the rest of the response could contain a token.
             let reasons: Vec<&str> = ["error", "error_description"]
                 .into_iter()
                 .filter_map(text)

@@ -63,7 +63,7 @@ impl Notice {
         Ok(sandbox::describe(request))
     }
 
-    /// Makes one attempt. It bypasses the endpoint's queue, which may be what the notice is about.
+    /// Makes one attempt. It bypasses the endpoint's queue, because the notice may be an alert that this queue is stuck.
     ///
     /// # Errors
     /// The endpoint cannot be reached or did not accept the request. The message contains no secrets.

@@ -33,7 +33,7 @@ fn is_result_read(attempt: &Attempt) -> bool {
         let compiled = space.version(&execution.journey, execution.version)?;
         Some(compiled.results.contains(name))
     };
-    // If the execution cannot be read, it is safer to assume so.
+    // If the execution is unavailable, assume that the result is read.
     attempt.action.awaited.is_some() && is_read().unwrap_or(true)
 }
 
@@ -113,7 +113,7 @@ pub(super) async fn interpret(
                 Ok(result) if is_awaited && result != Value::Null => {
                     Ok(AttemptResult::Completed { detail, result })
                 }
-                // Conditions on a missing result would send the customer down the wrong branch.
+                // Fail the action, because conditions on a missing result would send the customer down the wrong branch.
                 Err(why) if is_read => {
                     let why = redactor.quote(&why);
                     let error =
@@ -145,7 +145,7 @@ pub(super) async fn interpret(
         _ if call.is_busy(&response) => busy(error, rest),
         // Every call will fail until the credentials are fixed.
         StatusCode::UNAUTHORIZED => unavailable(failed.error),
-        // An API says this about one record, not about itself.
+        // From an API, 410 means that one record is gone, so the endpoint stays enabled.
         StatusCode::GONE => Failed {
             seen: EndpointHealth::Declined,
             ..failed
@@ -154,7 +154,7 @@ pub(super) async fn interpret(
     })
 }
 
-/// Lists a recipient who has opted out at the provider. If that fails, the action is retried, so the opt-out is not lost.
+/// Suppresses a recipient who has opted out at the provider. If that fails, the action is retried, so the opt-out is not lost.
 async fn suppress(
     context: &ActionContext,
     attempt: &Attempt,

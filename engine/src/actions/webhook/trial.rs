@@ -60,7 +60,7 @@ impl<'a> Trial<'a> {
             fingerprint: None,
             trace: None,
         };
-        // No decision depends on it, so simulations need not reproduce it.
+        // No decision depends on this random ID, so simulations need not reproduce it.
         #[allow(clippy::disallowed_methods)]
         let id = format!("try-{}", hex::encode(rand::random::<[u8; 12]>()));
         let now = exchange::seconds_now();

@@ -1,4 +1,4 @@
-//! Decides when a record's audiences get a turn, and updates them for the decisions that are not turns.
+//! Brings a customer's audience memberships up to date, when they are due and after the steps of merges and unlinks.
 
 use super::AwakeCustomer;
 use super::draft::{Draft, Response};
@@ -18,7 +18,7 @@ use std::sync::Arc;
 const SIGNAL_AFTER_MERGE: Span = Span::from_seconds(10);
 
 impl AwakeCustomer {
-    /// Whether the record is a customer who decides their own inputs.
+    /// Whether the record is a live customer, rather than erased, frozen or merged into another.
     pub(super) fn is_customer(&self) -> bool {
         (self.living()).is_some_and(|known| known.linking.state == RecordState::Customer)
     }
@@ -52,7 +52,8 @@ impl AwakeCustomer {
         if !self.is_customer() {
             return Ok(Response::unchanged());
         }
-        // A signal that has yet to be resent may undo the change or move the date.
+        // While timers are held after a restore, only update memberships. A signal that has yet to be resent may undo a
+        // change or move a date.
         if self.context.view().sending.holds_timers() {
             return self.catch_up(true).await;
         }
@@ -60,7 +61,8 @@ impl AwakeCustomer {
             Err(error @ Reply::Error(_)) => error,
             response => return response,
         };
-        // The notice must wait, perhaps for hours. The rest is stored, or this record would hold up the sweep.
+        // The audience notice was rejected and may wait for hours. Store the memberships anyway, so that this record does
+        // not block the sweep.
         self.let_executions_go();
         match self.catch_up(true).await? {
             Response::Reply(_) => Err(error),
@@ -101,7 +103,8 @@ impl AwakeCustomer {
         let Some(after) = after.filter(|after| after.linking.state == RecordState::Customer) else {
             return;
         };
-        // Without a signal, it has no history to fill from, and the sweep may have passed it.
+        // A blank record has no history to read, and the sweep may already have passed it, so its memberships are
+        // initialised here.
         let is_blank = after.recent.is_empty()
             && after.expired.is_none()
             && after.customer.audiences.is_empty()

@@ -21,12 +21,12 @@ use sojourn_proto::stored::{self, CatalogBatch};
 use sojourn_proto::v1::{self, BatchOutcome, BatchState};
 use std::sync::Arc;
 
-/// The answer of a record that does not have the execution any more, or has a mark for it.
+/// The answer to a batch item if the record is frozen, no longer has the execution, or has already processed the item.
 fn known_answer(record: &CustomerState, batch: u64, id: ExecutionId) -> Option<Answer> {
     if record.linking.is_frozen() {
         return Some(Answer::Busy);
     }
-    // The marks of an ended execution go with its customer.
+    // Follow the pointer even for an ended execution, because a merge moves its batch marks to the surviving customer.
     if let Some(to) = record.linking.moved_to(id).or(record.pointer()) {
         return Some(Answer::Pointer(to.clone()));
     }
@@ -50,7 +50,7 @@ fn refusal_in(draft: &Draft, execution: &Execution) -> Option<String> {
     let of_journey = parts.filter(|part| part.journey == execution.journey);
     let is_own =
         |part: &DecisionPart| part.run == execution.run && part.instance == execution.instance;
-    // Without a part of its own, the refusal is that of the whole journey.
+    // If the execution has no part in the decision, look for a refusal by the whole journey (run 0).
     let has_own = of_journey.clone().any(is_own);
     let mut parts = of_journey.filter(|part| is_own(part) || !has_own && part.run == 0);
     parts.find_map(|part| {
@@ -108,7 +108,8 @@ impl AwakeCustomer {
         let holds = matches!(selection.operation, Operation::Command(CommandKind::Hold));
         let response = match selection.excludes(&view, &record.customer, execution, self.now()) {
             Some(why) => Answer::Skipped(why.to_owned()).into(),
-            // The usual message quotes the reason for the hold, which an erasure could not remove from the results.
+            // Avoid the usual message, which quotes the reason for the hold: an erasure could not remove that from the
+            // batch's results.
             None if holds && execution.hold.is_some() => {
                 Answer::Refused("it is already held".to_owned()).into()
             }

@@ -67,7 +67,8 @@ impl AwakeCustomer {
             .or_else(|| self.as_first_received(signal, sent, now))
     }
 
-    /// A signal without a time counts from its arrival, so resent consent would lift the opt-outs that followed it.
+    /// Gives a consent signal that is resent after a restore its original time. Dated by its new arrival, it would override
+    /// the opt-outs that followed it.
     fn as_first_received(
         &self,
         signal: &Signal,

@@ -54,13 +54,13 @@ pub(super) struct Draft {
     pub changes: Changes,
     /// A hash of the input's content.
     pub content: u64,
-    /// The position of the catalog that it was made with.
+    /// The position of the catalog that the decision was made with.
     pub catalog: u64,
-    /// The record that a step of a merge leaves, before the decision's events.
+    /// The record after a merge step, before the decision's events are applied.
     pub record: Option<Box<CustomerState>>,
 }
 
-/// The cause of a decision that the owner makes of its own accord. A `passive` one does not count as activity.
+/// The cause of a decision that the owner makes of its own accord. A `passive` decision does not count as activity.
 pub(super) fn sweep(why: &str, passive: bool) -> Cause {
     Cause::Sweep(stored::SweepCause {
         why: why.to_owned(),
@@ -118,12 +118,13 @@ impl AwakeCustomer {
         };
         let is_step = matches!(draft.cause, Cause::Link(_));
         if is_step {
-            // The actors hold states that the step may replace.
+            // Release the actors, because the merge step may replace their executions' states.
             self.let_executions_go();
         }
         if let Some(record) = draft.record {
             if self.elsewhere().is_some() {
-                // A detached record starts without activity, so it needs more than was recalled before its merge.
+                // Discard the cached signal summary. A detached record starts without activity, so the summary from before
+                // its merge is incomplete.
                 self.recalled = None;
             }
             self.known = Some(*record);
@@ -136,14 +137,14 @@ impl AwakeCustomer {
             executions: changes.executions,
         };
         let is_signal = matches!(&draft.cause, Cause::Signal(sent) if !is_internal(&sent.r#type));
-        // Entering a broadcast is not something that the customer did, and would add to their trace every time.
+        // Keep broadcast entries out of the trace: they are not customer activity, and every broadcast would lengthen it.
         let is_broadcast = matches!(&draft.cause, Cause::Signal(sent) if sent.r#type == ENROLLED)
             && changes
                 .parts
                 .iter()
                 .any(|part| of_journey(&part.journey).is_some())
             && self.context.has(Feature::CompactBroadcasts);
-        // The same goes for its email, if only audiences ask about that. They read it from history.
+        // Keep a broadcast's `email.sent` out of the trace too if only audiences need it, because they read it from history.
         let is_broadcast = is_broadcast
             || (matches!(&draft.cause, Cause::Signal(sent) if sent.r#type == SENT_SIGNAL && is_about_broadcast(sent))
                 && !workspace.reports_on(SENT_SIGNAL)
@@ -204,7 +205,7 @@ impl AwakeCustomer {
                 decision.parts.len()
             );
             self.answer(request, Reply::Refused(why.clone()));
-            // The actors are ahead of what was decided, so the customer restarts from the committed state.
+            // The actors hold changes that will not be proposed, so the customer restarts from the committed state.
             return Err(why.into());
         }
         self.take_over(&decision);

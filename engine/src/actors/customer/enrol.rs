@@ -173,7 +173,8 @@ impl AwakeCustomer {
         let mut marks = Vec::from(done.map(|subject| subject.mark(BatchOutcome::Done)));
         let address = broadcast.and_then(|broadcast| once::subject(broadcast, &record.customer));
         marks.extend(address.map(|address| address.mark(BatchOutcome::Done)));
-        // This lets filters select the execution by its batch. A broadcast's are selected by their journey.
+        // Mark the new executions so that filters can select them by batch. A broadcast's executions are selected by journey
+        // instead.
         if enrol.broadcast.is_empty() {
             let started = draft.changes.executions.iter();
             marks.extend(started.map(|e| subject(e.id(&batch.workspace)).reached()));

@@ -61,7 +61,8 @@ impl AwakeCustomer {
         }
     }
 
-    /// The reply to an input that must not reach a record after its erasure. An opt-out may be reduced instead.
+    /// The reply to an input that must not reach a record after its erasure. An opt-out may instead be stripped of its other
+    /// data and let through.
     pub(super) async fn screen_erased(
         &self,
         input: &mut Arc<Input>,
@@ -85,7 +86,8 @@ impl AwakeCustomer {
         if is_late && !opts_out {
             return Ok(Some(refusal()));
         }
-        // The record of a stronger identifier decides, because it may be a living customer's.
+        // A receipt lookup is let through, because the signal continues to a stronger identifier, which may belong to a live
+        // customer.
         let passes_on = routing.as_ref().is_some_and(|routing| routing.receipt_only);
         if passes_on || !(is_late || (self.living().is_none() && self.is_aftermath(signal))) {
             return Ok(None);
@@ -128,7 +130,8 @@ impl AwakeCustomer {
         let (Some(known), Some(since)) = (&self.known, sent.unless_erased_since) else {
             return false;
         };
-        // `erased_at` is the time of the request, and the record lived on until its tombstone was decided.
+        // Use the time of removal, because `erased_at` is only the time of the request, and the record existed until its
+        // tombstone was written.
         let removed_at = match known.late_before {
             Time(0) => known.erased_at.max(self.is_vacant.then_some(known.last_at)),
             cutoff => Some(cutoff),
@@ -136,12 +139,13 @@ impl AwakeCustomer {
         signal.identifiers.first() == Some(&self.me.key) && removed_at >= Some(Time(since))
     }
 
-    /// Whether a signal occurred before the erasure or, within the deduplication window, repeats one from then.
+    /// Whether a signal occurred before the erasure or, within the deduplication window, duplicates a signal from before it.
     fn predates_erasure(&self, sent: &v1::Signal, time: Option<Time>) -> Result<bool, ReadError> {
         let Some((known, Some(erased_at))) = self.known.as_ref().map(|k| (k, k.erased_at)) else {
             return Ok(false);
         };
-        // Nobody asked for an inactive customer's erasure, so a delayed sign of life must not be lost.
+        // If the customer was erased for inactivity, refuse only signals up to the retention cutoff. A newer signal that
+        // arrives late shows that they are still active, and must be kept.
         let late_until = match known.late_before {
             Time(0) => erased_at,
             cutoff => cutoff,
@@ -157,7 +161,7 @@ impl AwakeCustomer {
         Ok(found.is_some_and(|(index, _)| index < known.first_index))
     }
 
-    /// Whether the record is a customer whom nothing keeps, and whose last activity was before this time.
+    /// Whether the customer has been inactive since before this time, and is not exempt from the retention period.
     fn is_inactive(&self, before: Time) -> bool {
         let record = self.living();
         let since = record.and_then(|one| inactivity::inactive_since(one, &self.context.view()));
@@ -179,7 +183,7 @@ impl AwakeCustomer {
             command_id: String::new(),
             step: Some(link_step::Step::Erase(step)),
         });
-        // The decision must hold nothing of the customer.
+        // Drop the packed record, because the erasure's decision must contain none of the customer's data.
         self.returning = None;
         let key = RecordId::of(&self.me.workspace, &self.me.key).key();
         Response::Decision(self.draft(cause, Customer::new(key).into()))

@@ -13,7 +13,7 @@ impl AwakeCustomer {
         self.await_decision(self.last()).await;
         let bucket = self.committed().map_err(Reply::internal)?;
         let cutoff = expiry::cutoff(&self.context, &self.me.workspace);
-        // History is stored by hash, so two customers who share one keep theirs.
+        // History is stored by hash, so it does not expire for customers whose hashes collide.
         let ([record], Some((_, cutoff))) = (bucket.as_slice(), cutoff) else {
             return Ok(Response::unchanged());
         };
@@ -26,7 +26,7 @@ impl AwakeCustomer {
         let Some(plan) = plan.await? else {
             return Ok(Response::unchanged());
         };
-        // New audiences read the history first. Tallies outlive it, so no membership changes.
+        // Update the audiences while the history still exists. Their tallies are kept, so the expiry changes no membership.
         let customer = self.caught_up(true).await?.customer;
         let stays = self
             .returning

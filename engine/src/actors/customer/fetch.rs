@@ -23,7 +23,7 @@ impl AwakeCustomer {
         }
         match need {
             Need::Fill => {
-                // Rejecting an action's result would repeat the action.
+                // An action's result cannot wait for other shards, because rejecting it would repeat the action.
                 let can_wait = !matches!(input, Input::ActionResult { .. });
                 fetched.fill = Some(self.fill(&workspace.audiences, can_wait).await?);
             }
@@ -52,8 +52,8 @@ impl AwakeCustomer {
         Ok(())
     }
 
-    /// Returns whether there is a place. Without an answer the input is rejected: admitting it could exceed the cap, and a
-    /// receipt would be final.
+    /// Reserves a place under an entry cap, and returns whether one was free. If the catalog does not respond, the input is
+    /// rejected for a retry: admitting it could exceed the cap, and a receipt would be final.
     async fn reserve(&self, wanted: &Reservation) -> Result<bool, Reply> {
         let (journey, total) = (&wanted.journey, wanted.total.as_ref());
         let reservation = stored::EntryReservation {

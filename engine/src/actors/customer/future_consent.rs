@@ -26,7 +26,8 @@ impl AwakeCustomer {
         consent::resubscribed_at(customer).filter(|at| self.context.env.clock.is_future(*at))
     }
 
-    /// Gives an opt-out the time of future consent that has not been backdated yet, because it wins a tie.
+    /// If the customer's consent is still dated in the future, gives an opt-out the same time. The opt-out then applies,
+    /// because it wins ties.
     pub(super) fn after_future_consent(&self, signal: &Signal) -> Option<CorrectedTime> {
         if signal.history || signal.time.is_none() || !consent::opts_out(signal) {
             return None;
@@ -38,7 +39,7 @@ impl AwakeCustomer {
         Some(CorrectedTime { time, note })
     }
 
-    /// Gives new consent the node's time if the shard is ahead.
+    /// Dates new consent by the node's clock if the shard's time is in the future.
     pub(super) fn date_new_consent(&self, changes: &mut Changes) {
         if let Some(given) = changes.change.attributes.get_mut(RESUBSCRIBED_AT)
             && self.future_consent(&changes.customer).is_some()
@@ -75,7 +76,7 @@ impl AwakeCustomer {
             }
             match decision.cause {
                 _ if decision.at <= now => (earliest, opt_out) = (decision.at, None),
-                // The consent may be the other record's, and older than this one's decisions.
+                // After a merge, the consent may come from the other record and predate all of this record's decisions.
                 Cause::Link(stored::LinkStep {
                     step: Some(Step::Adopt(_)),
                     ..

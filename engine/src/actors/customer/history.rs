@@ -18,7 +18,7 @@ impl AwakeCustomer {
         let (signal, receipt) = self.own_request(request.input.clone());
         let (end, finished) = self.own_request(request.input.clone());
         request.decided = true;
-        // The turn must not wait: an ignored decision comes back as a later request.
+        // Wait in a separate task. An ignored decision is requeued as a new request, which cannot start until this turn ends.
         tokio::spawn(async move {
             let Ok(reply) = receipt.await else { return };
             let is_receipt = matches!(reply, Reply::Receipt(_));

@@ -45,13 +45,13 @@ impl AwakeCustomer {
         self.await_decision(self.last()).await;
         if !self.is_applied().map_err(Reply::internal)? {
             if self.is_vacant {
-                // A tombstone can be replaced without this customer, which must then read it again.
+                // A tombstone can be replaced without going through this awake customer, so reload it for the next request.
                 self.unread = super::Unread::Evicted;
             }
             return Ok(Answer::Busy.into());
         }
         let mut record = match step {
-            // These steps change whose history it is, so the audiences read it first.
+            // These steps transfer history to another customer, so bring the audiences up to date first.
             Step::Freeze(_) | Step::Offer(_) | Step::Unlink(_) => self.caught_up(true).await?,
             Step::Batch(_) => self.caught_up(false).await?,
             _ => self.record(),
@@ -155,7 +155,7 @@ impl AwakeCustomer {
             return Ok(Answer::No.into());
         }
         if freeze.claim {
-            // An evicted record and a tombstone are known too.
+            // A claim requires that no record exists. `known` also covers evicted records and tombstones.
             if self.known.is_some() || !self.context.has(Feature::Claims) {
                 return Ok(Answer::No.into());
             }
@@ -184,7 +184,8 @@ impl AwakeCustomer {
         if record.linking.revision > expected {
             return Ok(Answer::No.into());
         }
-        // Only a restore without a consistent cut can leave the revision behind. A frozen record's must not change.
+        // A record's revision is lower than expected only after a restore from an inconsistent backup. It cannot be changed
+        // while the record is frozen.
         if record.linking.revision < expected && record.linking.is_frozen() {
             return Ok(Answer::Busy.into());
         }
@@ -194,7 +195,7 @@ impl AwakeCustomer {
         };
         let view = self.context.view();
         let audiences = view.workspace(&self.me.workspace).map(|w| &w.audiences);
-        // The catalog of either shard may have changed since its record caught up.
+        // Have the offer retried if either shard's catalog has changed since its record's audiences were updated.
         if theirs.customer.audiences.record().position > view.position
             || (self.is_customer() && audiences.is_some_and(|a| !a.is_current(&record.customer)))
         {
@@ -269,7 +270,8 @@ impl AwakeCustomer {
         self.backdate_merged_consent(&mut customer);
         let is_quiet = merge.is_quiet(freeze.occurred.map(Time));
         (catalog.audiences).merge(&mut customer, &theirs.customer, is_quiet, at);
-        // This node may not have seen a new version yet. Without it, a run could neither end nor inherit.
+        // This node may not have a new journey version yet. Without the version, a competing run can neither end nor inherit
+        // the other's state.
         let mut contested = both
             .clone()
             .filter(|e| !e.is_ended() && adopted.superseded.iter().any(|s| s.journey == e.journey));
@@ -327,7 +329,7 @@ impl AwakeCustomer {
                 changes.add_events(execution, events);
             }
         }
-        // The rest is headroom for the decision's framing.
+        // Leave an eighth of the limit for the decision's framing.
         Ok((bytes <= limits::DECISION_BYTES / 8 * 7).then_some(response))
     }
 

@@ -97,13 +97,13 @@ impl AwakeCustomer {
         let awake = self.executions.iter().position(|(other, _)| *other == key);
         if let (Input::Signal { signal, .. }, Some(state), None, false) =
             (&**context.input, &pending, &start, context.touched)
-            // After a panic the actor decides, because its supervisor can recover.
+            // If this shortcut panics, fall back to the actor, whose supervisor can recover.
             && let Ok(Some(event)) = catch_unwind(AssertUnwindSafe(|| {
                 skip(&compiled, state, context.customer, signal, moment)
             }))
         {
             if let Some(place) = awake {
-                // The actor's state would lack this event.
+                // Release the actor, because its state would lack this event.
                 let (_, actor) = self.executions.swap_remove(place);
                 self.session.executions.release(actor);
             }
@@ -142,7 +142,7 @@ impl AwakeCustomer {
         };
         let has_ended = |decided: &Decided| decided.after.as_ref().is_none_or(|e| e.is_ended());
         if self.executions[place].1.get_status() >= ActorStatus::Stopping {
-            // It panicked, and the answer came from its replacement.
+            // The actor panicked, and the answer came from its replacement.
             self.executions.swap_remove(place);
         } else if matches!(&answer, Some(Ok(decided)) if has_ended(decided)) {
             let (_, actor) = self.executions.swap_remove(place);

@@ -26,7 +26,8 @@ pub(super) fn unread(error: ReadError) -> Reply {
 }
 
 impl AwakeCustomer {
-    /// Fills the record's new measures. If the input cannot wait for an unavailable shard, they get a gap instead.
+    /// Computes new audience measures from the customer's history. If a shard is unavailable and the input cannot wait, the
+    /// result is partial.
     pub(super) async fn fill(&self, audiences: &Audiences, can_wait: bool) -> Result<Fill, Reply> {
         let record = self.traced_record()?;
         let reading = Reading::for_audiences(&self.context, audiences, &record);
@@ -60,7 +61,7 @@ impl AwakeCustomer {
         page.await.map(Answer::Past)
     }
 
-    /// Brings both sides of a merge up to date with the watchers, and the offered one also with the audiences.
+    /// Updates the activity summaries of both records in a merge, and the audiences of the offered record.
     pub(super) async fn prepare_merge(
         &self,
         ours: &mut CustomerState,
@@ -70,7 +71,7 @@ impl AwakeCustomer {
             .freeze
             .as_ref()
             .and_then(|freeze| freeze.into.as_ref());
-        // An offer that will be refused reads nothing, so two records never wait for each other.
+        // Read no history for an offer that will be refused, so that two records never wait for each other.
         if into.is_none_or(|into| into.revision != ours.linking.revision)
             || self.elsewhere().is_some()
         {

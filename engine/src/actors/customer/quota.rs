@@ -48,7 +48,7 @@ pub(super) fn explain_waiting(workspace: &WorkspaceView, input: &Input, changes:
 }
 
 impl AwakeCustomer {
-    /// Rejects a signal that would be lost behind those that wait, so that its sender keeps it.
+    /// Rejects a signal that would be lost in an execution's quota backlog, so that its sender retries it.
     pub(super) fn check_backlog(
         &mut self,
         workspace: &WorkspaceView,
@@ -59,7 +59,7 @@ impl AwakeCustomer {
         let (Some(allowance), Some(known)) = (&workspace.allowance, &self.known) else {
             return Ok(());
         };
-        // Other journeys would keep sending until the sender tried again.
+        // Never reject an opt-out: other journeys would keep sending messages until it was retried.
         if consent::opts_out(signal) {
             return Ok(());
         }

@@ -23,10 +23,10 @@ impl AwakeCustomer {
         }
     }
 
-    /// Sends that reply, unless the record has the request's receipt.
+    /// Sends the reply from [`Self::diversion`], unless the request is a duplicate and gets its original receipt.
     pub(super) fn divert(&mut self, request: Request, reply: Reply) -> Result<(), Fault> {
         match (self.unless_repeated(request)?, &reply) {
-            // This needs no leadership check: if the record exists by now, it checks the offer and the signal again.
+            // This reply needs no leadership check: if the record exists by now, it checks the offer and the signal again.
             (Some(request), Reply::Link(Answer::Unlinked(_))) if self.known.is_none() => {
                 request.reply(reply);
             }
@@ -41,7 +41,7 @@ impl AwakeCustomer {
         let workspace = view.workspace(&self.me.workspace);
         let settings = workspace.and_then(|workspace| workspace.identity());
         let Some(routing) = routing else {
-            // The node that sent this does not have the settings yet.
+            // A signal without routing comes from a node that does not have the identity settings yet.
             let is_listed = settings.is_some_and(|s| s.rank(&self.me.key.name).is_some());
             return (is_listed || self.elsewhere().is_some()).then_some(MERGING);
         };
@@ -66,7 +66,8 @@ impl AwakeCustomer {
         };
         let conflicts = |i: &_| routing.conflicts.iter().any(|c| c.identifier == *i);
         let has_all = route.identifiers.iter().all(|i| owns(i) || conflicts(i));
-        // The router takes a receipt as proof of this, even if its settings differ from the owner's.
+        // The customer must own the claimed identifier, because the router treats a receipt as proof of the merge, even if
+        // its settings differ from the owner's.
         let has_claimed = routing.claim.as_ref().is_none_or(|c| owns(&c.identifier));
         (!has_all || !has_claimed).then(|| Reply::Link(Answer::Unlinked(self.for_claims())))
     }
@@ -74,8 +75,8 @@ impl AwakeCustomer {
     /// The state for which a router may claim identifiers, or `None` if it must merge them in the general way.
     fn for_claims(&self) -> Option<Resolved> {
         let resolved = self.resolved();
-        // A revision that is out of date only gets a claim declined. One that was never committed could be reached later
-        // by a different step.
+        // Report only a committed revision. A stale revision merely gets the claim declined, but an uncommitted number could
+        // later be reused by a different step.
         let is_committed = resolved.revision == 0 || self.is_applied().unwrap_or(false);
         (is_committed && self.context.has(Feature::Claims)).then_some(resolved)
     }
@@ -93,7 +94,7 @@ impl AwakeCustomer {
         Some(Arc::new(Input::Link(Box::new(offer))))
     }
 
-    /// The answer of a record that is not a customer.
+    /// The answer of a record that is frozen or merged into another; `None` for a live customer.
     pub(super) fn elsewhere(&self) -> Option<Answer> {
         match &self.known.as_ref()?.linking.state {
             RecordState::Customer => None,

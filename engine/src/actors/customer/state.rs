@@ -28,7 +28,8 @@ pub(super) enum Unread {
     Woken,
     /// The record is not in memory.
     Evicted,
-    /// This decision evicts the record. The pending state lacks what only apply knows.
+    /// This decision evicts the record, which must then be reloaded because the pending state lacks the fields that apply
+    /// maintains.
     Left(DecisionId),
     /// The record is unknown until this decision, which was made on a discarded pending state, is applied or ignored.
     Until(DecisionId),
@@ -56,9 +57,9 @@ impl AwakeCustomer {
 
     /// Takes the committed state, if it is in memory and no earlier decision can still change it.
     fn wake(&mut self) -> Result<Unread, Unreadable> {
-        // Asked first, so that the state has every decision that is no longer pending.
+        // Check for pending decisions before reading the state, so that a decision applied in between is not missed.
         let before = self.context.pending.last_of(self.me.hash);
-        // With this wait, two decisions would hardly ever have the same sequence number.
+        // The injected `SequenceNumber` bug skips this wait, which would otherwise hide the bug from simulations.
         if let Some(before) = before.filter(|_| !bugs::has(bugs::Bug::SequenceNumber)) {
             return Ok(Unread::Until(before));
         }
@@ -114,7 +115,7 @@ impl AwakeCustomer {
         result.map_err(Reply::Internal)?.map_err(Reply::internal)
     }
 
-    /// The committed records of the customer's hash. Unlike the pending one, they have traces.
+    /// The committed records of the customer's hash. Unlike the pending record, they have traces.
     pub(super) fn committed(&self) -> Result<Arc<Bucket>, Unreadable> {
         let look = self.context.state.lock().look(self.me.hash)?;
         Ok(match (look, &self.returning) {
@@ -125,7 +126,7 @@ impl AwakeCustomer {
         })
     }
 
-    /// Answers a repeated request with its first receipt, and returns any other.
+    /// Replies to a duplicate request with its original receipt. Returns the request if it is not a duplicate.
     pub(super) fn unless_repeated(&mut self, request: Request) -> Result<Option<Request>, Fault> {
         let Some(id) = self.id_of(&request.input) else {
             return Ok(Some(request));
@@ -184,7 +185,7 @@ impl AwakeCustomer {
         let remainder = packed.and_then(|packed| retention::remainder(&self.context, packed));
         let (is_here, expires) = (packed.is_none(), remainder.is_some());
         let record = match &self.known {
-            // The audiences cannot read the history once it has expired.
+            // Update the audiences first, because they cannot read the history once it has expired.
             Some(_) if expires => self.caught_up(true).await?,
             Some(known) if is_here && known.is_idle() && known.last_at < long_ago => known.clone(),
             _ => return Ok(Response::unchanged()),

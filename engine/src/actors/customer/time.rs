@@ -14,7 +14,8 @@ use std::time::Duration;
 /// How often a waiting decision checks whether the time has been confirmed.
 const CHECK_EVERY: Duration = Duration::from_millis(20);
 
-/// Waits for the next comparison of clocks. If that does not confirm the time, the leadership ends, and this wait with it.
+/// Waits until the node's time is confirmed. If the next clock comparison fails to confirm it, the leadership ends and
+/// cancels this wait.
 pub(super) async fn until_confirmed(clock: &Clock) {
     while clock.confirmed().is_none() {
         tokio::time::sleep(CHECK_EVERY).await;
@@ -22,8 +23,8 @@ pub(super) async fn until_confirmed(clock: &Clock) {
 }
 
 impl AwakeCustomer {
-    /// The time of the next decision. During a repair, a record stays ahead of its shard until its own turn comes, because
-    /// a new opt-out must not look older than the consent that it withdraws.
+    /// The time of the next decision, which is never before the record's last decision. Even while the shard's time is being
+    /// repaired, a new opt-out must not look older than the consent that it withdraws.
     pub(super) fn now(&self) -> Time {
         let at = self.session.at();
         self.living().map_or(at, |known| at.max(known.last_at))
@@ -36,7 +37,7 @@ impl AwakeCustomer {
         if self.living().is_none_or(|known| known.changed_at() <= now) {
             return Ok(Response::unchanged());
         }
-        // Their actors would keep the old states.
+        // Release the executions' actors, which would otherwise keep the unrepaired times.
         self.let_executions_go();
         let mut draft = self.draft_backdating(&record, TIME_REPAIR, Some(now))?;
         let (view, changes) = (self.context.view(), &mut draft.changes);

@@ -87,7 +87,7 @@ impl AwakeCustomer {
                     check_readable(workspace, &signal.kind, !turn.planned().is_empty())?;
                     self.date_new_consent(&mut turn.changes);
                 }
-                // A settled execution is back in memory only while it is asked.
+                // Add an ended execution from history to the pending state only while it decides this input.
                 if let Some((known, ended)) = self.known.as_mut().zip(ended.clone()) {
                     known.executions.push(ended);
                 }

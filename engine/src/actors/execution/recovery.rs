@@ -25,7 +25,7 @@ impl fmt::Debug for Crash {
 /// How an actor is to treat its input. The supervisor advances this after each panic.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Recovery {
-    /// Decide it normally. Attempts are numbered from 1.
+    /// Decide the input normally. Attempts are numbered from 1.
     Attempt(u8),
     /// Set the execution aside, and then decide the input as for any held execution.
     Hold,

@@ -1,5 +1,5 @@
-//! Provides an actor for each execution that wakes. Starting and stopping one costs more than a decision, so the actor of
-//! a passivated execution is kept for a few seconds, for the next one.
+//! Provides an actor for each execution that wakes. Starting and stopping an actor costs more than a decision, so released
+//! actors are kept for a few seconds for reuse.
 
 use super::{Decide, ExecutionActor};
 use parking_lot::Mutex;
@@ -12,7 +12,7 @@ pub struct ExecutionActors {
 }
 
 impl ExecutionActors {
-    /// Its actors will be children of `supervisor`.
+    /// Creates an empty pool whose actors will be children of `supervisor`.
     pub fn new(supervisor: ActorCell) -> ExecutionActors {
         ExecutionActors {
             supervisor,

@@ -31,7 +31,7 @@ struct Consent {
     unsubscribed_at: Option<i64>,
     resubscribed_at: Option<i64>,
     as_of: i64,
-    /// The shard and log index at which it was read, if that was in the cluster that made the backup.
+    /// The shard and log index at which the consent was read; `None` unless it comes from the cluster that made the backup.
     read_at: Option<(u32, u64)>,
 }
 
@@ -45,7 +45,8 @@ impl Consent {
         }
     }
 
-    /// Whether this is consent that the same shard has since withdrawn or backdated. A wrong clock cannot change that order.
+    /// Whether this is consent that the same shard has since withdrawn or backdated. This compares log indexes, so a wrong
+    /// clock cannot affect it.
     fn is_replaced_by(self, other: Consent) -> bool {
         let both = self.read_at.zip(other.read_at);
         both.is_some_and(|(ours, theirs)| ours.0 == theirs.0 && ours.1 < theirs.1)
@@ -53,8 +54,8 @@ impl Consent {
             && other.unsubscribed_at.or(other.resubscribed_at).is_some()
     }
 
-    /// The later of two. Neither signals nor merges move a customer's latest statement back in time, so this order holds
-    /// across shards. Consent that a wrong clock dated in the future has no known place in it, and loses.
+    /// The later of two consent states. Neither signals nor merges move a customer's latest choice back in time, so times
+    /// are comparable across shards. Consent that a wrong clock dated in the future always loses.
     fn latest(self, other: Consent) -> Consent {
         if self.is_replaced_by(other) {
             return other;
@@ -105,7 +106,8 @@ pub fn apply(
     }
     for (&id, logged) in &latest {
         let (record, packed) = restore.holder(id)?;
-        // A pointer cannot show whether consent is newer than an opt-out that its unlink is about to bring.
+        // Apply only opt-outs to a pointer. Its pending unlink may bring an opt-out, and the pointer cannot tell whether
+        // consent is newer.
         if record.pointer().is_some() && logged.unsubscribed_at.is_none() {
             continue;
         }
@@ -160,7 +162,7 @@ fn change_of(
         opt_out.or(consent)?,
     );
     if let Some(at) = consent.filter(|_| consent != before.resubscribed_at) {
-        // The restored shard may not be ahead, and then nothing else would backdate this consent.
+        // Backdate future consent here, because the owner does that only if the restored shard's own time is in the future.
         let dated = match Time(at) {
             at if at == UNKNOWN_TIME || clock::is_future(at.0) => {
                 consent::given_between(UNKNOWN_TIME, clock::wall())

@@ -77,7 +77,8 @@ impl<'a> Removals<'a> {
         any_after(self.entries.get(&key), listed) || self.replace(key.0, listed)
     }
 
-    /// For an entry that is not from this cluster's log, and whose absence from a snapshot therefore means nothing.
+    /// Whether an entry was explicitly removed after `at`. Snapshots are ignored, because the entry comes from outside this
+    /// cluster's log.
     fn remove_after(&self, key: Key<'a>, at: i64) -> bool {
         any_after(self.entries.get(&key), Stamp { index: 0, at })
     }
@@ -93,7 +94,8 @@ fn survivors<'a>(
         let (index, at) = (change.index, change.at);
         for entry in &change.listed {
             let key = key_of(&change.workspace, entry);
-            // A replica that lags takes its snapshot later than the removals that follow it in the log.
+            // Date a snapshot's entry by when it was added, because a lagging replica's snapshot can be newer than a removal
+            // that it lacks.
             let since = if change.replaces { entry.at } else { at };
             if !removals.remove(key, Stamp { index, at: since }) {
                 each(key, entry.at, Stamp { index, at });
@@ -125,7 +127,7 @@ fn additions<'a>(
     });
     for log in &logs.related {
         survivors(log, &Removals::of(log), |key, at, change| {
-            // A rehearsal must not subscribe anyone.
+            // Ignore subscriptions from a related cluster, which may be only a test restore.
             if key.2 != JOINED
                 && change.at >= logs.backup_at
                 && !removals.remove_after(key, change.at)
@@ -244,7 +246,8 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
 pub struct Unnamed(BTreeSet<u128>);
 
 impl Unnamed {
-    /// Makes those entries readable whose addresses a shard's customers have, unless they are an erased customer's. Blocks.
+    /// Replaces hashed entries with the readable addresses found among a shard's customers. Erased customers' addresses stay
+    /// hashed. Blocks.
     ///
     /// # Errors
     /// A customer cannot be read.

@@ -25,7 +25,7 @@ pub type ShardJournal = Journal<u64, JOURNAL_CHANGES>;
 
 fn sets_consent(decision: &Decision) -> bool {
     let attributes = &decision.change.attributes;
-    // Every sync from a CRM may set `unsubscribed: false`, which changes nothing.
+    // Ignore `unsubscribed: false`, which a CRM may send with every sync and which changes nothing.
     let flag = attributes.get(UNSUBSCRIBED).map(|flag| &flag.value);
     flag == Some(&Value::Bool(true)) || attributes.contains_key(RESUBSCRIBED_AT)
 }
@@ -106,7 +106,7 @@ struct Changes {
     signals: Vec<stored::ConsentSignal>,
     /// The time of the consent that a signal gave at this record, and of its decision.
     given: Option<(Time, Time)>,
-    /// The keys of the records that were merged into this one after that.
+    /// The keys of the records that were merged into this one after the consent was given.
     merged_since: Vec<Identifier>,
 }
 
@@ -126,7 +126,7 @@ impl Changes {
                 self.given = given.map(|given| (given.occurred, decision.at));
                 self.merged_since.clear();
             }
-            // The log must not keep the wrong date, which would outlast later opt-outs.
+            // Log the corrected date, because consent dated in the future would override later opt-outs.
             _ if decision.corrects_time() => {
                 if let Some(given) = decision.change.attributes.get(RESUBSCRIBED_AT) {
                     self.given = Some((given.occurred, decision.at));
@@ -143,8 +143,8 @@ impl Changes {
         }
     }
 
-    /// The backup may not have the record's identifiers linked yet, so each gets an entry. An opt-out covers all of them,
-    /// but consent only those that the customer had when they gave it.
+    /// Logs an entry for each of the record's identifiers, because the backup may not have them linked yet. An opt-out
+    /// covers every identifier, but consent covers only the identifiers that the customer had at the time.
     fn log(mut self, record: &CustomerState, span: &mut ConsentSpan) {
         span.signals.extend(self.signals);
         for link in &record.customer.links.linked {

@@ -19,7 +19,7 @@ const BRAZIL: &str = "55";
 
 /// In order of calling code, with each code's main country first.
 static COUNTRIES: LazyLock<Vec<Country>> = LazyLock::new(|| {
-    // The other entries are services, such as satellite phones.
+    // Keep only countries. The database's other entries are services, such as satellite phones.
     let countries = DATABASE.iter().filter(|rules| rules.id().len() == 2);
     let mut all: Vec<Country> = countries.map(Country::new).collect();
     all.sort_by_key(|c| (c.code.clone(), !c.rules.is_main_country_for_code()));
@@ -34,11 +34,11 @@ pub struct Country {
 }
 
 struct Patterns {
-    /// A whole number, without any prefix.
+    /// Matches a complete national number without any prefix.
     number: Option<Regex>,
-    /// What is dialled before a domestic number.
+    /// Matches the trunk prefix, which is dialled before a domestic number.
     trunk: Option<Regex>,
-    /// What is dialled before a calling code.
+    /// Matches the international prefix, which is dialled before a calling code.
     exit: Option<Regex>,
 }
 
@@ -92,7 +92,7 @@ impl Country {
         let Patterns { trunk, exit, .. } = self.patterns();
         let dialled = trunk.as_ref().and_then(|trunk| {
             let prefix = trunk.captures(digits)?;
-            // A rewriting rule applies only if the pattern's last group took part.
+            // A rewriting rule applies only if the pattern's last group matched.
             let rule = self.rules.national_prefix_transform_rule();
             let rule = rule.filter(|_| prefix.get(prefix.len() - 1).is_some());
             Some(trunk.replace(digits, rule.unwrap_or_default()))
@@ -198,7 +198,7 @@ fn add_spellings(forms: &mut BTreeSet<String>, international: &str) {
             format!("+{code}{number}"),
             format!("{code}{number}"),
             format!("{AMERICAN_EXIT}{code}{number}"),
-            // Forms that ask for the country separately often leave the trunk prefix in.
+            // Web forms that ask for the country separately often leave the trunk prefix in.
             format!("+{code}{trunk}{number}"),
             format!("{code}{trunk}{number}"),
             format!("{trunk}{number}"),

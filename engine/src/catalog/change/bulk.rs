@@ -1,4 +1,4 @@
-//! Proposes entry reservations and audit rows in batches. Their number follows the traffic, and each entry costs a sync.
+//! Proposes entry reservations and audit rows in batches. Their number grows with traffic, and each entry costs a sync.
 
 use super::{Catalog, ChangeError};
 use crate::catalog::batcher::{Backlog, Batcher, Unanswered};
@@ -10,13 +10,13 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Both kinds share a lane, so together they delay another change by at most one turn.
+/// Reservations and audit rows share a lane, so together they delay another change by at most one turn.
 const LANE: &str = "bulk";
 /// The most reservations in one log entry or request.
 const BATCH_RESERVATIONS: usize = 2_000;
 /// The most reservations in flight below level 9, where each needs its own log entry and request.
 const SINGLE_RESERVATIONS: usize = 16;
-/// Fewer of those share a turn if they would take longer than this.
+/// The target duration of a turn. Fewer single reservations are proposed together if they would take longer.
 const TURN_TIME: Duration = Duration::from_millis(100);
 /// A log entry takes no further requests once it has this many audit rows.
 const BATCH_AUDIT_ROWS: usize = 500;

@@ -1,4 +1,4 @@
-//! Proposes changes to the data of hooks in batches, because their number follows the traffic.
+//! Proposes changes to the data of hooks in batches, because their number grows with traffic.
 
 use super::{Catalog, ChangeError, not_owner};
 use crate::catalog::batcher::{Backlog, Batcher};

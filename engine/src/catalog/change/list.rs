@@ -21,7 +21,7 @@ const BATCH_SUPPRESSIONS: usize = 1_000;
 pub struct ListRequest {
     /// The workspace whose list changes.
     pub workspace: String,
-    /// Whether it removes entries. Apply removes before it adds, so the two never share a log entry.
+    /// Whether the change removes entries. Removals and additions never share a log entry, because apply would reorder them.
     pub removes: bool,
     /// The number of addresses.
     pub addresses: usize,
@@ -32,7 +32,7 @@ pub(super) type Queue = Batcher<ListRequest, Result<Seat, ChangeError>>;
 /// A caller's place in a batch.
 #[derive(Clone)]
 pub(super) struct Seat {
-    /// `None` once the batch is closed.
+    /// The change that the batch's callers build together; `None` once the batch is closed.
     draft: Arc<Mutex<Option<Draft>>>,
     /// The batch is proposed when every caller has dropped this.
     preparing: mpsc::Sender<()>,

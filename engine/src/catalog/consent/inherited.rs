@@ -27,9 +27,9 @@ pub(super) fn latest_in_force(entries: &[Suppression], customer: &Customer) -> O
 /// The opt-outs of a person's erased records, as they are stored.
 #[derive(Default)]
 pub struct Inheritance {
-    /// Those that hold unless the person's current record has newer consent.
+    /// The opt-outs that apply unless the person's current record has newer consent.
     pub opt_outs: Vec<Suppression>,
-    /// Those that lasting consent has replaced.
+    /// The opt-outs that lasting consent has replaced.
     pub withdrawn: Vec<Suppression>,
 }
 
@@ -83,19 +83,20 @@ impl CatalogState {
         let mut lasting = self
             .inheritance(workspace, &Subscriber::of(customer))
             .opt_outs;
-        // The opt-out of an address must still end when its entry is removed.
+        // Leave out opt-outs that are listed under an address, so that removing that entry still lifts them.
         lasting.retain(is_lasting);
         let recorded = consent::unsubscribed_at(customer).map(|at| at.0);
         recorded.max(latest_in_force(&lasting, customer))
     }
 
-    /// What a person inherits. Each identifier counts separately, because they may have been different people's.
+    /// The opt-outs that a person inherits from erased records. Each identifier is checked separately, because they may have
+    /// belonged to different people.
     pub fn inheritance(&self, workspace: &str, who: &Subscriber) -> Inheritance {
         let (list, mut found) = (&self.suppressions, Inheritance::default());
         if self.erasures.count() == 0 || list.count(workspace) == 0 {
             return found;
         }
-        // An address that the person has again is judged in its readable form.
+        // Skip the addresses that the person still has, because the ordinary lookup checks them.
         let is_current = |hashed: &str| {
             let mut forms = who
                 .addresses

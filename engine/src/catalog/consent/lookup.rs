@@ -16,15 +16,15 @@ use std::collections::BTreeSet;
 
 /// A message whose consent is in question.
 pub struct Inquiry<'a> {
-    /// The customer whose journey sends it.
+    /// The customer whose journey sends the message.
     pub customer: &'a Customer,
-    /// Whom it is for. Opt-outs and topics apply only to [`Audience::Customer`].
+    /// Whom the message is for. Opt-outs and topics apply only to [`Audience::Customer`].
     pub audience: Audience,
-    /// The normalised addresses that it may reach.
+    /// The normalised addresses that the message may reach.
     pub recipients: BTreeSet<String>,
-    /// Whether the customer's consent speaks for those addresses.
+    /// Whether the customer's consent applies to the recipients' addresses.
     pub reaches_customer: bool,
-    /// Its possible topics. The first one that is known counts.
+    /// The message's candidate topics. The first known topic applies.
     pub topics: Vec<String>,
 }
 
@@ -68,7 +68,7 @@ impl<'a> Inquiry<'a> {
         }
     }
 
-    /// The identifiers and addresses whose listing decides.
+    /// The identifiers and addresses to look up in the suppression list.
     pub fn subscriber(&self) -> Subscriber {
         let mut who = match self.audience {
             Audience::Customer => Subscriber::of(self.customer),
@@ -78,7 +78,7 @@ impl<'a> Inquiry<'a> {
         who
     }
 
-    /// Judges the listing of [`Self::subscriber`].
+    /// Why the message must not be sent, given the list's entries for [`Self::subscriber`].
     pub fn objection(&self, listing: &ConsentListing) -> Option<Objection> {
         let needs_consent = self.audience == Audience::Customer;
         if needs_consent && opted_out_at(self.customer, listing).is_some() {

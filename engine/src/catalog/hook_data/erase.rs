@@ -13,14 +13,15 @@ use std::collections::BTreeSet;
 /// The time up to which data can belong to an erasure's customer, rather than to the same person after a return.
 pub fn covered_until(erasure: &Erasure) -> i64 {
     match (erasure.inactive_before, erasure.removed_at) {
-        // A retention period erases every day, but only customers from whom nothing has been heard since its cutoff.
+        // Erasures for inactivity run daily, so they cover only data up to their cutoff. Their customers have sent nothing since.
         (Some(cutoff), _) => cutoff,
         (None, 0) => i64::MAX,
         (None, at) => at,
     }
 }
 
-/// The test that release 0.3.0 applies. Its replicas must agree with ours, so this cannot change.
+/// Whether an event matches an erasure under the rule of release 0.3.0. Replicas of both releases must agree, so this cannot
+/// change.
 fn matches_at_level_9(event: &KeptEvent, workspace: &str, hashes: &BTreeSet<&String>) -> bool {
     let mut texts = event.signal.iter().flat_map(|s| [&s.data, &s.attributes]);
     texts.any(|json| {

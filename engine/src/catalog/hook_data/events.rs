@@ -20,7 +20,7 @@ pub struct EventList {
     events: usize,
 }
 
-/// How many events an entry stands for. A request can have several that were dropped.
+/// The number of events in an entry. A single request can contain several dropped events.
 pub fn events_in(entry: &KeptEvent) -> usize {
     let request = entry.request.as_ref();
     request.map_or(1, |request| request.dropped.len())
@@ -35,7 +35,7 @@ impl EventList {
         self.by_number.len()
     }
 
-    /// The number of events in them.
+    /// The number of events in all entries.
     pub fn events(&self) -> usize {
         self.events
     }

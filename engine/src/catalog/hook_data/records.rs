@@ -9,7 +9,7 @@ use bytes::Bytes;
 use prost::Message;
 use sojourn_proto::stored::{HookRecord, RecordLink};
 
-/// Links of one record, and so the most customers that can share it.
+/// The maximum number of links per record, which also limits how many customers can share it.
 const LINKS: usize = 32;
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -53,7 +53,7 @@ fn add(links: &mut Vec<RecordLink>, link: RecordLink) {
     }
     let place = links.partition_point(|other| rank(other) <= rank(&link));
     links.insert(place, link);
-    // Every update of an order repeats its link, but only the first and the last of a run matter.
+    // Every update of a record, such as an order, repeats its link. Of consecutive identical links, keep only the first and last.
     let is_same = |a: &RecordLink, b: &RecordLink| {
         (&a.customer, a.shared, a.removed) == (&b.customer, b.shared, b.removed)
     };
@@ -80,7 +80,7 @@ impl Records {
         self.bytes
     }
 
-    /// The links of those who had the record at `time` or, if nobody had, of the next who got it.
+    /// The links to the customers who had the record at `time` or, if nobody did, to its next holders.
     pub fn holders(&self, key: &[u8], time: i64) -> Vec<RecordLink> {
         let record: HookRecord = self.all.get(key).map(unpack).unwrap_or_default();
         let (mut holders, mut until) = (Vec::<RecordLink>::new(), time);
@@ -149,12 +149,12 @@ impl Records {
         Some((i64::from_be_bytes(*time), key))
     }
 
-    /// When the record that has been left alone the longest was last linked.
+    /// The time of the last link of the least recently linked record.
     pub fn oldest_time(&self) -> Option<i64> {
         self.oldest().map(|(time, _)| time)
     }
 
-    /// Removes that record, and returns its key.
+    /// Removes the least recently linked record, and returns its key.
     pub fn remove_oldest(&mut self, workspace: &str) -> Option<Bytes> {
         let key = self.oldest()?.1.to_vec();
         self.remove(workspace, &key).map(|record| record.key)

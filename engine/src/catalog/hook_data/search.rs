@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 
 /// A waiting or dropped event, ready to be matched.
 pub struct Kept<'a> {
-    /// The name of its hook.
+    /// The name of the hook that received the event.
     pub hook: &'a str,
-    /// Whether it waits for its record's customer, rather than for a replay.
+    /// Whether the event waits for its record's customer, rather than for a replay.
     pub is_waiting: bool,
     pub event: KeptEvent,
     content: Content,
-    /// The keys of the customers to whom its records lead.
+    /// The keys of the customers who are linked to the event's records.
     recipients: Vec<Content>,
 }
 
@@ -74,7 +74,7 @@ impl HookData {
         })
     }
 
-    /// The changes that delete erased people's events, and how many doubtful events each erasure leaves, by its ID.
+    /// The changes that delete erased people's events, and how many uncertain matches each erasure leaves, by its ID.
     pub fn plan_erasure(
         &self,
         erasures: &[Erasure],

@@ -1,4 +1,4 @@
-//! Applies each kind of change to the catalog's state. Only those that decisions depend on advance its position.
+//! Applies each kind of change to the catalog's state. Only the changes that decisions depend on advance its position.
 
 use self::Position::{Advance, Keep};
 use super::CatalogState;
@@ -176,7 +176,7 @@ impl CatalogState {
             restored.suspended = false;
         }
         self.repeats = Vec::new();
-        // A restore can raise the level offline.
+        // A restore can raise the feature level without a log entry, so check here whether the corrected rules now apply.
         self.adopt_corrections(index, at);
         if Feature::Audiences.is_available_at(self.cluster.level) {
             let position = index;
@@ -191,7 +191,7 @@ impl CatalogState {
     }
 
     fn raise_level(&mut self, index: u64, at: i64, level: u32) -> Position {
-        // Lower levels keep no list of backup locations, so it starts with the only one that is known.
+        // Lower levels keep no list of backup locations, so start the list with the last backup's location.
         if !Feature::Erasure.is_available_at(self.cluster.level)
             && Feature::Erasure.is_available_at(level)
             && let Some(backup) = &self.cluster.last_backup

@@ -71,7 +71,7 @@ impl Cut for CatalogCut {
 pub(super) struct CheckpointReader(Option<CatalogDecoder>);
 
 impl CheckpointReader {
-    /// Reads a chunk of a cut. Every cut is complete, so its first chunk discards what came before.
+    /// Reads a chunk of a checkpoint. Each checkpoint holds the whole catalog, so its first chunk discards anything read earlier.
     pub fn push_chunk(&mut self, chunk: &[u8]) -> Result<(), String> {
         let (&marker, rest) = chunk
             .split_first()

@@ -29,7 +29,8 @@ impl CatalogState {
         self.corrected.map_or(Rules::Earlier, |_| Rules::Current)
     }
 
-    /// From when a version's visits use the current rules. A version from after the upgrade always does.
+    /// The time from which a journey version's visits use the current rules. A version published after the upgrade always
+    /// uses them.
     pub(in crate::catalog) fn corrected_from(
         &self,
         version: &stored::CatalogVersion,

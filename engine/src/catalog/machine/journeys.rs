@@ -73,7 +73,7 @@ impl CatalogState {
                 version.deleted = s.deleted;
             }
         } else if let Some(journey) = journey {
-            // Records drop the dates of a deleted journey, so they must be armed again as of now.
+            // Customers drop the date entries of a deleted journey, so restoring the journey schedules them again from now.
             let returns = journey.deleted && !s.deleted;
             if returns && Feature::Audiences.is_available_at(self.cluster.level) {
                 (journey.live_position, journey.live_at) = (index, at);

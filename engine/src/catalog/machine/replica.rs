@@ -51,7 +51,7 @@ impl Machine for CatalogMachine {
         Box::new(CatalogCut::new(self.state(), self.history.clone()))
     }
 
-    /// Rewriting a large catalog for a few changes costs far more than replaying them after a crash.
+    /// Spaces checkpoints further apart as the catalog grows, because rewriting it costs far more than replaying a few changes.
     fn checkpoint_intervals(&self) -> u32 {
         let state = self.state.lock();
         let pictures: usize = state.pictures.all().map(|one| one.data.len()).sum();
@@ -62,7 +62,7 @@ impl Machine for CatalogMachine {
         u32::try_from(1 + bytes / BYTES_PER_INTERVAL).unwrap_or(u32::MAX)
     }
 
-    /// Every cut is whole, so an older one would only keep what has been erased since.
+    /// Every checkpoint holds the whole catalog, so keeping older checkpoints would only retain erased data.
     fn needs_full_cut(&self) -> bool {
         true
     }

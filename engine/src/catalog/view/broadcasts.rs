@@ -9,7 +9,7 @@ use sojourn_proto::stored::{CatalogBroadcast, CatalogJourney, CatalogVersion};
 use sojourn_proto::v1::{self, BroadcastState};
 use std::sync::Arc;
 
-/// Like deleted journeys, these are in no list, and no signal's type leads to them.
+/// Adds each broadcast's journey. Like a deleted journey, it is hidden from lists and is not indexed by signal type.
 pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
     for broadcast in state.broadcasts.all() {
         let (workspace, name) = (&broadcast.workspace, journey_name(&broadcast.name));

@@ -16,14 +16,14 @@ const ENCODINGS: usize = 3;
 const NAME_BYTES: usize = 128;
 /// The fewest digits of a phone number.
 const PHONE_DIGITS: usize = 7;
-/// The most groups in which they are written.
+/// The maximum number of digit groups in a phone number.
 const PHONE_GROUPS: usize = 8;
 
 pub(super) struct Address {
     pub term: u64,
     /// The hash of each spelling.
     pub hashes: Vec<String>,
-    /// Whether it is clearly an address, and not a colleague's.
+    /// Whether the text is clearly an address, and not a colleague's.
     pub is_evident: bool,
     /// How the data relates to the person who has this address.
     pub relation: Match,
@@ -39,7 +39,7 @@ pub struct Content {
     pub(super) loose: BTreeSet<u64>,
     /// The terms of each field's name, and of its value under that name.
     pub(super) named: BTreeSet<(u64, u64)>,
-    /// The same, with the stem of each name.
+    /// Like `named`, but with the stem of each field's name.
     pub(super) stems: BTreeSet<(u64, u64)>,
     pub(super) addresses: BTreeMap<String, Address>,
 }
@@ -60,7 +60,7 @@ impl Content {
         self.add_encoded(["", ""], text, ENCODINGS);
     }
 
-    /// `names` are those of the enclosing object and of the field.
+    /// Reads a text, decoding up to `levels` of nested JSON or forms. `names` holds the enclosing object's name and the field's.
     fn add_encoded(&mut self, names: [&str; 2], text: &str, levels: usize) {
         let text = text.trim();
         if levels > 0
@@ -78,7 +78,7 @@ impl Content {
                     bystander = Some(name);
                 }
             }
-            // Reading the form again as plain text must not make a bystander its customer.
+            // Read the query under the bystander's field name, so that their address is not mistaken for the customer's.
             if let Some(name) = bystander {
                 self.add_text(names[1], path);
                 return self.add_text(&name, query);
@@ -224,7 +224,7 @@ fn emails(text: &str) -> impl Iterator<Item = String> {
         })
 }
 
-/// The long numbers in a text, read as phone numbers. Another number may follow one, so each space can be its end.
+/// The long numbers in a text, read as phone numbers. Two numbers may be adjacent, so every space is tried as a possible end.
 fn numbers(text: &str) -> Vec<String> {
     let text = text.replace('+', ",+");
     let runs = text.split(|c: char| !c.is_numeric() && !" \u{a0}+-.()".contains(c));

@@ -42,7 +42,7 @@ impl Member<'_> {
             return Some("linking keeps the records apart".to_owned());
         }
         let differs = |one: &&Identifier| {
-            // A manual merge gives one customer both values.
+            // Two different values are no conflict if a manual merge has given both to one customer.
             let is_merged = |two: &Identifier| {
                 let mut each = all.iter().map(|member| &member.identity.stronger);
                 each.any(|both| both.contains(one) && both.contains(two))
@@ -64,7 +64,8 @@ impl Member<'_> {
         others()
             .find_map(|other| self.conflict(other, all))
             .or_else(|| {
-                // One person can have several orders but not be several members.
+                // Two keys with the same name mean two people if that name identifies a person, like a member ID but unlike
+                // an order ID.
                 let name = &self.key.name;
                 (has_lost_one
                     || (self.is_person() && others().any(|other| other.key.name == *name)))

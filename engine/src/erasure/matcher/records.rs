@@ -29,9 +29,9 @@ type Verdict = (RecordMatch, String);
 pub struct Wanted<'a> {
     definitions: Definitions<'a>,
     identifier: &'a Identifier,
-    /// Its listed form, if it is an address.
+    /// The identifier's form in the suppression list, if it is an address.
     address: Option<String>,
-    /// The normalised addresses that may be the same.
+    /// Every normalised spelling of the address.
     forms: BTreeSet<String>,
     /// Finds the history that may hold the address, without decoding it.
     hint: Option<Regex>,
@@ -307,7 +307,8 @@ impl<'a> Wanted<'a> {
         Ok(found)
     }
 
-    /// Looks for the address in the data of signals, where it may be the customer's own unless they have another.
+    /// Searches the data of a record's signals for the address. It may be the customer's own, unless they have a different
+    /// address.
     fn judge_signals(
         &self,
         replica: &impl Replica,

@@ -83,7 +83,7 @@ impl Ranges<'_> {
         version.iter_tables().cloned().collect()
     }
 
-    /// The newest version of each row in the ranges of which one table holds an older value, in key order.
+    /// For each row in the ranges that has an outdated value in table `id`, the row's newest version. Sorted by key.
     fn replacements(&self, tables: &[Table], id: u64) -> Result<Vec<InternalValue>, String> {
         let Some(table) = tables.iter().find(|table| table.id() == id) else {
             return Ok(Vec::new());
@@ -133,7 +133,7 @@ impl Ranges<'_> {
             Some(level) => level,
         };
         self.scrub.require_room(TABLE_BYTES)?;
-        // New tables enter through level 0, so its own wait above the other levels.
+        // New tables enter through level 0, so first move its existing tables to a free level above the others.
         let parked = (self.bytes(0) > 0).then(|| top - 2);
         parked.map_or(Ok(()), |parked| self.shift(0, parked))?;
         (top..level).try_for_each(|upper| self.shift(upper, upper - 1))?;
@@ -159,7 +159,8 @@ impl Ranges<'_> {
         self.close_gaps().map(drop)
     }
 
-    /// Returns the highest occupied level below level 0. One level above it is free, and another unless level 0 is empty.
+    /// Frees one level above the occupied lower levels, or two if level 0 has tables. Returns the highest occupied level
+    /// below level 0.
     fn make_room(&self) -> Result<u8, String> {
         // An interrupted scrub leaves extra levels, which deletions would have to fill before they freed any space.
         let needed = 2 + (self.space.disk_space() / TOP_BYTES).max(1).ilog10();

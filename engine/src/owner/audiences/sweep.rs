@@ -48,7 +48,7 @@ pub(super) async fn run(shard: &Shard) {
     }
 }
 
-/// The workspaces whose sweep is not complete, and the hash from which one pass serves them all.
+/// The workspaces with an unfinished sweep, and the hash at which a single pass must start to cover them all.
 fn wanted(context: &ShardContext) -> (Wanted, u64) {
     let (view, state) = (context.view(), context.state.lock());
     let names = view.workspaces.keys().chain(state.audiences.0.keys());
@@ -69,7 +69,7 @@ fn wanted(context: &ShardContext) -> (Wanted, u64) {
 /// Sweeps to the end of the shard, or until the definitions change again.
 async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), String> {
     let context = &shard.context;
-    // A decision that was made with the earlier definitions could otherwise change a record behind the cursor.
+    // Wait for the decisions made with the earlier definitions, which could otherwise change a record behind the cursor.
     shard.customers.finish_decisions().await;
     commit(shard, &wanted, Some(from)).await?;
     let (mut next, mut committed) = (Some(from), Instant::now());
@@ -103,7 +103,7 @@ async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), Stri
     Ok(())
 }
 
-/// The records of one page that catching up would change, and the start of the next page. Blocks.
+/// The records in one page whose audiences need updating, and the start of the next page. Blocks.
 fn records_behind(
     context: &ShardContext,
     wanted: &Wanted,
@@ -114,7 +114,7 @@ fn records_behind(
         let audiences = wanted.get(&record.workspace);
         if let Some(audiences) = audiences.filter(|a| !a.is_current(&record.customer)) {
             let mut reading = Reading::for_audiences(context, audiences, record);
-            // These customers read their other shards themselves, many at a time.
+            // Leave a merged customer to read their other records in their own turn, so that many such reads run concurrently.
             if reading.needs_other_records() {
                 behind.push(key_of(hash, record));
                 return Ok(());

@@ -92,9 +92,9 @@ pub struct ShardContext {
     pub merges: Merges,
     /// Scans for the members that batches enrol. Used only on the owner.
     pub(crate) listings: Listings,
-    /// Its outgoing attempts.
+    /// The shard's outgoing attempts.
     pub(crate) outlet: Outlet,
-    /// How far its owner is behind with timers and actions.
+    /// How far the shard's owner is behind with timers and actions.
     pub lag: Mutex<Lag>,
     pub env: ShardEnv,
     /// A cache of the stages that executions have visited.
@@ -118,7 +118,7 @@ pub struct NoMatch {
     /// When the signal arrived.
     pub at: Time,
     pub signal: v1::Signal,
-    /// Whether it is also in a customer's history.
+    /// Whether the signal is also in a customer's history.
     pub is_recorded: bool,
 }
 

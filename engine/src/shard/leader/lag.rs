@@ -42,6 +42,6 @@ pub struct Lag {
     pub first_due: Option<Time>,
     /// Since when the oldest action of each kind has been ready without a result.
     pub queued_since: Vec<(ActionKind, Time)>,
-    /// The timers that have fired since this was last taken.
+    /// The lateness of the timers that have fired since the metrics last collected it.
     pub fired: Lateness,
 }

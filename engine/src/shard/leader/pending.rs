@@ -16,9 +16,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 
 /// Everything that is waiting for one decision's outcome.
 struct Waiter {
-    /// `None` once the caller has been told that the outcome is unknown.
+    /// The original request; `None` once its caller has been told that the outcome is unknown.
     request: Option<Request>,
-    /// The hash of its customer.
+    /// The hash of the decision's customer.
     hash: u64,
     /// Duplicates of the request, which get the same outcome.
     followers: Vec<Request>,
@@ -241,7 +241,7 @@ impl Pending {
         }
     }
 
-    /// Resolves the pending decisions when a leadership ends. Those that were never proposed are known not to apply. The
+    /// Resolves the pending decisions when a leadership ends. Decisions that were never proposed are known not to apply. The
     /// others are answered once they are applied or known to be lost, or as unknown at the deadline.
     ///
     /// A decision is lost once a later leader's entry is applied here, because no entry of an earlier leader can follow that
@@ -253,7 +253,7 @@ impl Pending {
         let ids = waiters.by_id.keys().copied();
         let (mut proposed, mut waiting): (Vec<DecisionId>, Vec<DecisionId>) =
             ids.partition(|id| waiters.by_id[id].proposed);
-        // Sort them so that simulations are reproducible.
+        // Sort the IDs so that simulations are reproducible.
         waiting.sort_unstable();
         let orphans: Vec<Waiter> = waiting
             .iter()
@@ -263,7 +263,7 @@ impl Pending {
         for request in orphans.into_iter().flat_map(Waiter::all) {
             request.reply(Reply::NotOwner);
         }
-        // If one of these entries is still applied, it is decoded instead.
+        // Drop the cached entries. If an entry is applied after all, it is decoded from the log.
         self.entries.lock().clear();
         proposed.sort_unstable();
         let Some(latest) = proposed.last().map(|id| (id.term, id.node)) else {

@@ -38,9 +38,9 @@ fn commit_delay(decisions: usize, took: Duration) -> Duration {
 /// A decision on its way to the log.
 pub struct Proposal {
     pub decision: Arc<Decision>,
-    /// Its stored bytes.
+    /// The encoded decision.
     pub bytes: Bytes,
-    /// Its audit row, if an operation asked for it.
+    /// The audit row, if an audited operation caused the decision.
     pub audit: Option<Box<v1::AuditRow>>,
 }
 
@@ -125,7 +125,7 @@ pub async fn run(
         next_at = begun + took + commit_delay(ids.len(), took);
         let Err(error) = outcome else { continue };
         for decided in hashes {
-            // If the owner's loop has ended, so have all the actors.
+            // A failed send is harmless: if the owner's loop has ended, there is no pending state left to discard.
             let _ = stale.send(decided);
         }
         match error {

@@ -104,7 +104,7 @@ pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
             }
             for failed in &execution.failed {
                 match Target::of(&failed.action) {
-                    // Bounces fail at once, and every mailing has some.
+                    // Ignore emails that failed after few attempts. These are bounces, which occur in every mailing.
                     Target::Relay if failed.attempts < FAILED_ATTEMPTS => {}
                     target => add(Finding::Failing(target)),
                 }
@@ -135,7 +135,7 @@ pub fn take(state: &Shared, until: Instant) -> Result<Option<BTreeMap<Key, u64>>
             return Ok(None);
         }
         scan_more(&mut state)?;
-        // Otherwise this loop could take the lock back before apply gets it.
+        // Unlock fairly, so that this loop cannot retake the lock before apply gets it.
         MutexGuard::unlock_fair(state);
     }
 }

@@ -15,13 +15,13 @@ const WHERE_COST: u64 = 10_000;
 /// A validated filter.
 #[derive(Debug)]
 pub struct Criteria {
-    /// The filter as it was sent. The other fields replace their counterparts in it.
+    /// The filter as it was sent. Where another field holds a parsed form of a criterion, use that instead.
     pub wire: v1::ExecutionFilter,
     /// The selected statuses; empty for all.
     pub statuses: Vec<Status>,
     /// The selected customers; empty for all.
     pub customers: Vec<Identifier>,
-    /// The keys under which the selected customers' executions may be stored. Other customers may have sent them too.
+    /// The keys under which the selected customers' executions may be stored. Other customers may have used the same identifiers.
     pub keys: Vec<Identifier>,
     /// The parsed `where`.
     pub condition: Option<Expression>,
@@ -37,11 +37,11 @@ pub struct Standing<Text> {
     /// The outcome, or the empty text.
     pub outcome: Text,
     pub status: Status,
-    /// Whether it has an incident.
+    /// Whether the execution has an incident.
     pub incident: bool,
-    /// Whether it is overdue.
+    /// Whether the execution is overdue.
     pub overdue: bool,
-    /// Whether it is stalled.
+    /// Whether the execution is stalled.
     pub stalled: bool,
 }
 
@@ -63,11 +63,11 @@ impl<'a, Text: From<&'a str>> Standing<Text> {
 /// The times that executions are filtered and sorted by, in microseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Times {
-    /// The event time of the signal that started it.
+    /// The event time of the signal that started the execution.
     pub started: i64,
-    /// The event time of the signal that led to its stage.
+    /// The event time of the signal that led to the current stage.
     pub entered: i64,
-    // An index has millions of these, and options would make them half as large again.
+    // The optional times use `NEVER` instead of `Option`, which would make an index's millions of entries 50% larger.
     ended: i64,
     exited: i64,
     due: i64,
@@ -86,13 +86,13 @@ impl Times {
         }
     }
 
-    /// When it ended, either by the event time of the signal that ended it or as recorded.
+    /// When the execution ended, either by the event time of the signal that ended it or as recorded.
     pub fn ended_by(&self, event_time: bool) -> Option<i64> {
         self.ended()
             .map(|recorded| if event_time { self.exited } else { recorded })
     }
 
-    /// When its end was recorded.
+    /// When the execution's end was recorded.
     pub fn ended(&self) -> Option<i64> {
         (self.ended != NEVER).then_some(self.ended)
     }
@@ -109,7 +109,7 @@ impl Criteria {
         self.standing(&Standing::<&str>::of(e)) && (!self.has_times() || self.times(&Times::of(e)))
     }
 
-    /// Whether it meets the criteria on where an execution stands.
+    /// Whether an execution's [`Standing`] matches the filter.
     pub fn standing(&self, standing: &Standing<impl AsRef<str>>) -> bool {
         let wire = &self.wire;
         let named =
@@ -142,7 +142,7 @@ impl Criteria {
             && within(&self.wire.due, times.due())
     }
 
-    /// Whether [`Criteria::standing`] and [`Criteria::times`] are all that it checks.
+    /// Whether [`Criteria::standing`] and [`Criteria::times`] are enough to evaluate the filter.
     pub fn needs_only_executions(&self) -> bool {
         self.customers.is_empty() && !self.reads_record() && !self.needs_stages()
     }
@@ -175,7 +175,7 @@ impl Criteria {
             || self.keys.contains(&e.customer)
     }
 
-    /// Whether the customer is one of those selected, and the condition holds. One that cannot be computed does not.
+    /// Whether the customer is selected and the `where` condition holds. A condition that cannot be evaluated counts as false.
     pub fn customer(
         &self,
         customer: &Customer,

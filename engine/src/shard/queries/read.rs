@@ -120,7 +120,7 @@ pub struct Found {
     pub decision: Decision,
     /// Log index.
     pub index: u64,
-    /// Hash of the content of its input.
+    /// A hash of the input's content.
     pub content: u64,
 }
 

@@ -20,14 +20,14 @@ use std::time::Instant;
 /// The number of unread customers, and also of changes, to take under one lock.
 const BATCH: usize = 512;
 
-/// What was read of each hash on a page.
+/// One page of results, by customer hash.
 pub(crate) struct Page<T> {
     pub records: BTreeMap<u64, T>,
     /// The page without its contents.
     pub header: v1::ShardTraces,
 }
 
-/// The customers of one hash, as of their batch.
+/// A snapshot of the customers of one hash, taken with their batch.
 pub(crate) struct Taken {
     pub hash: u64,
     pub slot: Slot,
@@ -43,11 +43,12 @@ pub(crate) struct Taken {
 
 /// What the customers of one batch share.
 pub(crate) struct Pass<'a> {
-    /// The log index at which they were taken.
+    /// The log index at which the batch was taken.
     applied: u64,
-    /// The names of the types in their traces, from 1.
+    /// The names of the signal types in traces, numbered from 1.
     pub types: &'a [String],
-    /// It starts after the batch was taken, so a checkpoint in between can only repeat a record, never hide one.
+    /// The history scan. It starts after the batch was taken, so a checkpoint in between can only repeat a record, never
+    /// hide one.
     history: Scan<'a>,
 }
 
@@ -168,7 +169,7 @@ pub(crate) fn page<T>(
 
 /// Reads a batch's consecutive evicted customers as one range, which is much cheaper than a lookup for each.
 fn prefetch(replica: &impl Replica, slots: &mut [Taken]) {
-    // The changed customers come first, and are scattered.
+    // Skip the changed customers at the start of the batch, whose hashes are not consecutive.
     let start = slots.partition_point(|taken| taken.before.next != Some(taken.hash));
     let unread = &mut slots[start..];
     let stored = super::scan::prefetch(
@@ -246,7 +247,7 @@ fn take_batch(
         }));
         cursor.next = unread.next().map(|(hash, _)| *hash);
     }
-    // Types are only ever appended, but a restart may mean a different state.
+    // Types are only ever appended, but a restarted scan may be reading another replica's state, so reload them.
     if restarted {
         types.clear();
     }

@@ -42,11 +42,12 @@ struct StagePath {
 /// The part of an execution's path that its current record has.
 #[derive(Default)]
 pub(in crate::shard) struct StagesHere {
-    /// The stages that it entered, in order. If it ended outside an end stage, the last item says how.
+    /// The stages that the execution entered, in order. If it ended outside an end stage, the last item says how.
     pub stages: Vec<String>,
-    /// The number and stage of the visit in which it was adopted, once it has moved on from there.
+    /// The number and stage of the visit during which this record adopted the execution. Set once the execution has left
+    /// that stage.
     pub adopted_in: Option<(u32, String)>,
-    /// Whether it ended at this record.
+    /// Whether the execution ended at this record.
     pub has_ended: bool,
 }
 

@@ -26,7 +26,7 @@ use tokio::time::{Instant, timeout};
 const GAP: &str = "(unknown)";
 /// The timeline entries that are requested at a time.
 const PAGE: u32 = 500;
-/// How long another record gets to answer. The caller's own deadline, or a customer's next signal, is waiting meanwhile.
+/// The timeout for reading another record. It is short, because a request or a customer's next signal waits meanwhile.
 const PATIENCE: Duration = Duration::from_secs(1);
 /// The size at which a shard's cache starts afresh, which is about half a million executions.
 const CACHE_BYTES: usize = 16 << 20;
@@ -43,7 +43,7 @@ pub(in crate::shard) struct EarlierStages(Mutex<Cache>);
 struct Cache {
     /// Each workspace's paths, by a hash of the execution and its adoption.
     workspaces: HashMap<String, HashMap<u64, Arc<[String]>>>,
-    /// Most executions share a few paths.
+    /// The interned paths. Most executions share a few of them.
     distinct: HashSet<Arc<[String]>>,
     bytes: usize,
     erasures: u64,
@@ -195,7 +195,7 @@ struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// The first visit begins without a move.
+    /// Whether every move has been found. The first visit has no move, so there is one fewer than the number of visits.
     fn is_complete(&self) -> bool {
         self.moves.len() + 1 >= self.last as usize
     }

@@ -16,7 +16,7 @@ const BATCH: usize = 256;
 pub enum Detail {
     /// Everything.
     Whole,
-    /// What audiences are computed from. Executions, recent messages and archived broadcasts may be missing.
+    /// The fields that audiences are computed from. Executions, recent messages and archived broadcasts may be missing.
     Activity,
     /// Identifiers, attributes and links. Runs, executions, activity and memberships may be missing.
     Profile,
@@ -83,7 +83,7 @@ pub fn buckets(
                     let at = stored.binary_search_by_key(&hash, |(hash, _)| *hash).ok();
                     match at.map(|at| unpack(&stored[at].1)) {
                         Some(Ok(bucket)) if chain_of(&bucket) == chain => bucket,
-                        // The store lags behind recent evictions and returns.
+                        // Fall back to a single read, because the store lags behind recent evictions and reloads.
                         _ => read::bucket(replica, hash)?.0,
                     }
                 }

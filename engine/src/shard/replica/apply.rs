@@ -49,7 +49,7 @@ pub fn apply(
     state.journals.record(&decision.workspace, decision.hash);
     let was_evicted = matches!(state.buckets.get(&decision.hash), Some(Slot::Evicted(..)));
     if was_evicted {
-        // The owner could read this, so a failure means a newer format. The decision must not be skipped.
+        // The owner could unpack these customers, so a failure means a newer format. The decision must not be skipped.
         let returned = decision.returned.as_ref().map(|b| unpack(b)).transpose()?;
         if !returned.is_some_and(|bucket| state.come_back(decision.hash, bucket, index)) {
             state.ignored += 1;
@@ -211,7 +211,7 @@ struct Notes<'a> {
 }
 
 impl<'a> Notes<'a> {
-    /// Adds one execution's part. `waited` is the signal that a release took.
+    /// Adds one execution's part. `waited` is the queued signal that this decision releases, if any.
     fn take(&mut self, part: &'a DecisionPart, after: &Arc<Execution>, waited: Option<&Signal>) {
         for event in &part.events {
             if let EventKind::Unmatched { kind } = &event.what {
@@ -281,7 +281,7 @@ fn change_customer<'a>(
         if !is_unmatched && let Some(counted) = counted {
             let before = before.map(|b| &**b);
             counters.count_agreed(&decision.workspace, before, &part.events);
-            // Decisions have `hourly` from level 9.
+            // `hourly` is set from feature level 9, where every replica can also count retries after a merge.
             counters.count_messages(
                 &decision.workspace,
                 before,

@@ -65,13 +65,14 @@ impl AudienceState {
         }
     }
 
-    /// The latest sweep of a workspace. One that never had definitions counts as swept.
+    /// The latest sweep of a workspace. A workspace that never had audiences counts as swept.
     pub fn sweep(&self, workspace: &str) -> AudienceSweep {
         let state = self.0.get(workspace);
         state.and_then(|state| state.sweep).unwrap_or_default()
     }
 
-    /// Whether every record of a workspace is right for these definitions, even if it does not have their stamp.
+    /// Whether the sweep for these audience definitions has finished. Every record is then up to date, even if it does not
+    /// store their fingerprint.
     pub fn is_swept(&self, workspace: &str, definitions: u64) -> bool {
         let sweep = self.sweep(workspace);
         sweep.definitions == definitions && sweep.next.is_none()
@@ -94,7 +95,7 @@ pub struct DueRecords {
     horizon: Option<Time>,
     queue: BTreeSet<(Time, u64)>,
     times: HashMap<u64, Time>,
-    /// Notified when the earliest time moves forward.
+    /// Notified when a bucket becomes due before every other queued bucket.
     pub earlier: Arc<Notify>,
 }
 
@@ -131,7 +132,8 @@ impl DueRecords {
         self.queue.first().map(|(due, _)| *due)
     }
 
-    /// Takes up to `limit` buckets that are due by `now`. Each is queued again for `retry`, in case no decision replaces that.
+    /// Takes up to `limit` buckets that are due by `now`. Each is requeued at `retry`, in case no decision gives it a new
+    /// due time.
     pub fn take(&mut self, now: Time, limit: usize, retry: Time) -> Vec<u64> {
         let due = self.queue.iter().take_while(|(due, _)| *due <= now);
         let hashes: Vec<u64> = due.take(limit).map(|(_, hash)| *hash).collect();

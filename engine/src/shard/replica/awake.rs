@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 /// The most buckets of one shard that stay unpacked.
 pub const AWAKE_MAX: usize = 2_048;
-/// The most of those that had not been packed recently.
+/// The maximum number of unpacked buckets that are new, rather than woken again soon after being packed.
 pub const NEW_MAX: usize = 768;
 
 /// The unpacked buckets, in the order in which they woke. Some may have been evicted since.

@@ -44,7 +44,7 @@ impl Buckets {
         }
     }
 
-    /// Returns the slot that it replaces.
+    /// Inserts a slot, and returns the slot that it replaces.
     pub fn insert(&mut self, hash: u64, slot: Slot) -> Option<Slot> {
         match self.position(hash) {
             Some(at) => Some(std::mem::replace(&mut self.sorted[at].1, slot)),
@@ -52,7 +52,8 @@ impl Buckets {
         }
     }
 
-    /// Linear for a bucket that has been compacted. Shards remove only buckets that they have just added or are restoring.
+    /// Removes a slot. This takes linear time after compaction, but shards remove only buckets that they have just added or
+    /// are restoring.
     pub fn remove(&mut self, hash: &u64) -> Option<Slot> {
         match self.position(*hash) {
             Some(at) => Some(self.sorted.remove(at).1),
@@ -83,7 +84,7 @@ impl Buckets {
         merge(sorted, self.added.range((start, Bound::Unbounded)))
     }
 
-    /// Empties the tree, once it holds enough to be worth a copy of the vector.
+    /// Merges the tree into the sorted vector, once the tree is large enough to justify the copy.
     pub fn compact(&mut self) {
         if self.added.len() > self.sorted.len() / 8 {
             let len = self.len();

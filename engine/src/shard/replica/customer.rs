@@ -94,7 +94,7 @@ pub struct CustomerState {
     pub last: Option<DecisionId>,
     /// The time of the last decision.
     pub last_at: Time,
-    /// The time of the last activity if that decision only evicted the record or expired its history, and otherwise 0.
+    /// The time of the last activity if the last decision only evicted the record or expired its history, and otherwise 0.
     pub active_at: Time,
     /// The newest ids, oldest first.
     pub recent: VecDeque<Recent>,
@@ -112,9 +112,9 @@ pub struct CustomerState {
     pub linking: Record,
     /// When the record was last erased.
     pub erased_at: Option<Time>,
-    /// The cutoff of the retention period that erased it, and otherwise 0. Newer signals are not refused as late.
+    /// The cutoff of the retention period that erased the record, and otherwise 0. Newer signals are not refused as late.
     pub late_before: Time,
-    /// Their [recent messages](crate::shard::send_log); `None` until their first decision at feature level 9.
+    /// The customer's [recent messages](crate::shard::send_log); `None` until their first decision at feature level 9.
     pub sends: Option<stored::SendLog>,
 }
 

@@ -60,13 +60,13 @@ pub struct ShardMachine {
     pub hashes: watch::Sender<VecDeque<(u64, u128)>>,
     /// Counts the entries that their leader did not propose, or that followed a later leader's. This must stay 0.
     pub owner_conflicts: AtomicU64,
-    /// The latest changes of consent, for the log beside the backups.
+    /// The latest changes of consent, for the consent log that is stored with the backups.
     pub consent_journal: Mutex<ShardJournal>,
     /// The leader of the last entry of decisions: (term, node).
     led: Mutex<(u64, u64)>,
     /// The state that is being restored. Reads use the previous state until it is complete.
     restoring: Mutex<Option<ShardState>>,
-    /// Whether this process has already loaded a state, so that any further one is a snapshot from another node.
+    /// Whether this process has already loaded a state, so that any later state is a snapshot from another node.
     lives: AtomicBool,
 }
 
@@ -109,7 +109,7 @@ impl ShardMachine {
         };
         let here = self.state.lock().last_entry;
         let there = mark.meta.map_or(0, |meta| meta.last_entry);
-        // Other kinds of entry may have reused the lost indexes.
+        // Also compare the last entries that changed the state, because other kinds of entry may have reused the lost indexes.
         let (up_to, ends) = if mark.up_to > applied {
             (mark.up_to, applied)
         } else {

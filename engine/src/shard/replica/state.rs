@@ -40,7 +40,7 @@ pub struct ShardState {
     pub dirty: HashSet<u64>,
     /// The changed hashes that the running checkpoint is writing.
     pub dirty_taken: HashSet<u64>,
-    /// The last `at` of the shard. Only a repair moves it back.
+    /// The time of the shard's latest decision. Only a time repair moves it back.
     pub last_at: Time,
     /// Decisions use the catalog at this position.
     pub catalog: u64,
@@ -105,13 +105,15 @@ impl ShardState {
         }
     }
 
-    /// Counts a decision by hour if every replica does. `since` is [`Self::hourly_since`] from before it was applied.
+    /// Adds a decision to the hourly counts, if its owner marked it for counting. `since` is [`Self::hourly_since`] from
+    /// before the decision was applied.
     pub(crate) fn count_hourly(&mut self, decision: &Decision, since: Time, new: Vec<Occurrence>) {
         if decision.counted.as_ref().is_some_and(|c| c.hourly) {
             self.hourly.since = Some(since);
             self.hourly.add(&decision.workspace, decision.at, new);
         } else if self.hourly.since.is_some() && !new.is_empty() {
-            // A new owner had not yet heard that the level was raised.
+            // This decision is not counted, because its owner had not yet learned of the new feature level. The hourly
+            // counts are therefore complete only from now on.
             self.hourly.since = Some(decision.at);
         }
     }
@@ -327,8 +329,8 @@ pub enum Verdict {
 pub struct AppliedDecision {
     /// The customer's hash.
     pub hash: u64,
-    /// When something of the customer is due after the decision.
+    /// When the customer's next timer or action is due, after the decision.
     pub due: Option<Time>,
-    /// Whether it was a claim, whose merge its router is about to complete.
+    /// Whether the decision was a [claim](crate::linking::claim), whose merge the router is about to complete.
     pub is_claim: bool,
 }

@@ -20,7 +20,7 @@ pub struct Traces {
     numbers: HashMap<String, u32>,
     /// The log index of the first traced signal, or 0.
     since: u64,
-    /// The number of events dropped from full traces. It is kept per workspace, so that none learns about another.
+    /// The number of events dropped from full traces. It is kept per workspace, so that no workspace can see another's activity.
     dropped: BTreeMap<String, u64>,
 }
 

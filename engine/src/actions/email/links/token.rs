@@ -18,7 +18,7 @@ pub(super) fn sign(cluster_key: &[u8], kind: LinkKind, json: &str) -> String {
     format!("{payload}.{}", BASE64.encode(&signature[..SIGNATURE_BYTES]))
 }
 
-/// Returns `None` only if the cipher refuses its input, which takes 256 GiB.
+/// Encrypts JSON into a token. Returns `None` only if the input exceeds the cipher's limit of 256 GiB.
 pub(super) fn seal(cluster_key: &[u8], kind: LinkKind, json: &str) -> Option<String> {
     let salt = &keyed(cluster_key, &["mail salt", kind.word(), json])[..SALT_BYTES];
     let mut data = json.as_bytes().to_vec();

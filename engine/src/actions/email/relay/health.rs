@@ -21,7 +21,7 @@ pub(super) struct Health {
     bounced: u64,
     errors: u64,
     last_sent: Option<Instant>,
-    /// The first attempts that the relay has deferred since then.
+    /// The number of first attempts that the relay has deferred since it last accepted a message.
     deferrals: u32,
     /// The first and latest time of the relay's failures since it last accepted a message, and the latest error.
     failing: Option<(Time, Time, String)>,
@@ -112,7 +112,7 @@ impl Relay {
                 health.failing = Some((first, now, error.text.clone()));
             }
         }
-        // Only failures that affect every message open the breaker, so a few bad ones cannot hold up the rest.
+        // Only failures that affect every message open the breaker, so a few bad messages cannot hold up the rest.
         turn.ended(match error.fault {
             Fault::Throttled | Fault::RelayDown => EndpointHealth::Failing {
                 error: text.clone(),

@@ -17,7 +17,7 @@ pub const PASSWORD_SECRET: &str = "email_relay_password";
 pub enum Password {
     /// Entered for a test.
     Entered(String),
-    /// In a snapshot of the secrets, so that a relay never gets its successor's password.
+    /// Read from a snapshot of the secrets, so that an old relay is never sent the password of its replacement.
     Stored(SecretReader),
 }
 
@@ -47,7 +47,8 @@ struct Current {
 }
 
 impl Relays {
-    /// `fixed` is the configured relay or inbox. Without one, `config` supplies the limits of the saved relay.
+    /// Creates a node's relays. `fixed` is the relay or inbox from its configuration. If that is `None`, the saved relay is
+    /// used, with the limits in `config`.
     ///
     /// # Errors
     /// As for [`Relay::with_inbox`].

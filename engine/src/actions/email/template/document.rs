@@ -34,8 +34,8 @@ pub(super) fn has_root(html: &str) -> bool {
         .any(|token| matches!(token, Token::Tag(tag) if tag.name == "html" || tag.name == "body"))
 }
 
-/// Sets `lang` and `dir` on the root element. The author's own `lang` stays unless `is_certain` and it names another language,
-/// as that of a shared layout may.
+/// Sets `lang` and `dir` on the root element. An existing `lang` is replaced only if `is_certain` and it names another
+/// language, which can happen with a shared layout.
 pub(super) fn set_language(document: &mut String, language: &str, is_certain: bool) {
     let mut start = 0;
     let root = html::tokens(document).find_map(|token| match token {

@@ -8,7 +8,7 @@ use std::fmt;
 pub(crate) struct SyntaxError {
     message: String,
     part: Part,
-    /// In the whole text, starting at 1; 0 if unknown.
+    /// The line number in the whole text, starting at 1; 0 if unknown.
     line: usize,
 }
 

@@ -46,7 +46,7 @@ impl<'a> Sections<'a> {
         let mut values = BTreeMap::new();
         loop {
             let (line, rest) = body.split_once('\n').unwrap_or((body, ""));
-            // An earlier layout may start with the word, which was part of its text.
+            // `Language:` is a header only in Liquid texts. An older layout may start with that word as ordinary text.
             let is_known = |key| key != Key::Language || syntax == Syntax::Liquid;
             let Some((key, value)) = header_line(line).filter(|(key, _)| is_known(*key)) else {
                 if values.is_empty() || line.trim().is_empty() {

@@ -8,7 +8,7 @@ const RIGHT_TO_LEFT: [&str; 13] = [
 ];
 const RIGHT_TO_LEFT_SCRIPTS: [&str; 6] = ["Adlm", "Arab", "Hebr", "Nkoo", "Syrc", "Thaa"];
 
-/// Splits a name into that of the default and the variant's language.
+/// Splits a name such as `welcome.de` into the base name and the language tag.
 pub fn split_name(name: &str) -> (&str, Option<&str>) {
     let split = name.split_once('.');
     split.map_or((name, None), |(default, tag)| (default, Some(tag)))

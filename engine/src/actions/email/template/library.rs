@@ -89,7 +89,7 @@ impl Library {
         self.closest(name, to.language.as_deref(), to)
     }
 
-    /// As [`Self::choose`], but another region's variant is better than a default in another language.
+    /// Like [`Self::choose`], but prefers a variant for another region of the same language to a default in a different language.
     fn closest(
         &self,
         name: &str,
@@ -219,7 +219,7 @@ impl Library {
             .map_or(Language::Unknown, Language::Assumed)
     }
 
-    /// A default is taken to be in the sender's language, unless that has a variant.
+    /// The assumed language of a default template: the sender's language, unless the template has a separate variant for it.
     fn assumed_language(&self, name: &str, to: &Recipient<'_>) -> Option<String> {
         let is_default = |tag: &String| {
             self.choose(name, Some(tag))

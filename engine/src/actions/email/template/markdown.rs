@@ -45,7 +45,7 @@ impl Format {
         marked.fill_html(&self.markup(marked, text, colour)?)
     }
 
-    /// The same with markers in place of the values.
+    /// Like [`Self::render`], but leaves markers in place of the values.
     pub fn markup<'a>(
         self,
         marked: &Marked,
@@ -137,7 +137,7 @@ fn containers_opened(event: &Event<'_>) -> isize {
 
 /// Unlike in CommonMark, every line break is kept, as people expect in a letter.
 fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<String, OverBudget> {
-    // Brackets that the author escaped are not among these.
+    // Collect autolinks from the source text, so that brackets which the author escaped are excluded.
     let autolinks = bracketed(&marked.text).map(|(_, inner)| inner).collect();
     let mut events = Vec::with_capacity(parsed.len());
     // The number of open elements that cannot contain a link.
@@ -169,7 +169,7 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<St
     }
     let mut body = String::with_capacity(marked.text.len());
     html::push_html(&mut body, events.into_iter());
-    // The writer percent-encodes the markers in a link's destination.
+    // Restore the markers in link destinations, which the HTML writer has percent-encoded.
     if body.contains('%') {
         for marker in [OPEN, CLOSE].map(String::from) {
             body = body.replace(&url::normalize(&marker), &marker);

@@ -15,7 +15,7 @@ const LEVEL_BYTES: usize = 4;
 pub(super) fn parse<'a>(text: &'a str, budget: &Budget) -> Result<Vec<Event<'a>>, OverBudget> {
     pay_for_tree(text, budget)?;
     let events = TextMergeStream::new(Parser::new_ext(text, OPTIONS)).map(|event| {
-        // Every reference to a link's definition copies it.
+        // Charge for every link's URL and title, because each reference-style link copies them from its definition.
         if let Event::Start(
             Tag::Link {
                 dest_url, title, ..

@@ -23,7 +23,7 @@ pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudge
     };
     for token in html::tokens(html) {
         match token {
-            // Markup for Outlook repeats what other clients get.
+            // Skip Outlook-only markup up to `[endif]`, because it duplicates the content for other clients.
             Token::Comment(comment) if comment.contains("[endif]") => writer.outlook_only = false,
             // This ends the comment early, so other clients do show what follows.
             Token::Comment("<!-->" | "<!-- -->" | "<!---->") => writer.outlook_only = false,
@@ -118,7 +118,7 @@ impl Writer {
             ("img", _) => self.text(&decode(tag.attribute("alt").unwrap_or_default()))?,
             ("a", false) => {
                 self.end_link()?;
-                // In a row of icons, a label would otherwise extend the URL before it.
+                // Separate adjacent links, as in a row of icons, so that a label does not run into the previous URL.
                 if self.gap.is_empty() && self.out.ends_with(')') {
                     self.gap = " ";
                 }
@@ -228,7 +228,7 @@ impl Writer {
         self.budget.write(href.len())?;
         let label = &self.out[start..];
         let says_it = |scheme: &str| url::normalize(&format!("{scheme}{label}")) == href;
-        // These are replaced later, and are recognised by their brackets.
+        // Placeholder links must keep their brackets, by which they are found and replaced later.
         let is_placeholder =
             href == UNSUBSCRIBE || href == PREFERENCES || subscribe_topic(&href).is_some();
         if !is_placeholder && says_it("") {

@@ -29,7 +29,7 @@ impl<'a> Recipient<'a> {
         }
     }
 
-    /// A colleague reads about the customer in the language of the journey or workspace.
+    /// Marks the reader as staff, who get the language of the journey or workspace instead of the customer's.
     #[must_use]
     pub fn staff(mut self, is_staff: bool) -> Self {
         if is_staff {

@@ -50,7 +50,7 @@ impl Addresses {
         line.is_some_and(|line| has_address(&line.written().text))
     }
 
-    /// The sender's address, unless it has expressions. The name may have some.
+    /// The sender's address, unless it contains expressions. Expressions in the display name don't matter.
     pub fn fixed_sender(&self) -> Option<Address> {
         let line = self.from.as_ref().filter(|line| !has_tags(&line.source))?;
         let (_, address) = name_and_address(Key::From, &line.written()).ok()?;

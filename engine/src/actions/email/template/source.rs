@@ -13,7 +13,7 @@ use sojourn_journey::template::{self, Syntax, has_tags};
 use sojourn_proto::stored::CatalogDraft;
 use std::sync::Arc;
 
-/// A text with more outputs could not be rendered, and parsing it would take hundreds of megabytes.
+/// The maximum number of `{{ }}` outputs. A text with more could not be rendered, and would take hundreds of megabytes to parse.
 const MAX_OUTPUTS: usize = 50_000;
 
 /// A parsed text. Cloning is cheap.
@@ -125,12 +125,12 @@ impl Source {
         }
     }
 
-    /// Whether it sets the sender's address.
+    /// Whether the text sets the sender's address.
     pub(crate) fn has_sender(&self) -> bool {
         self.addresses().has_sender()
     }
 
-    /// The sender's address, if it sets one without expressions.
+    /// The sender's address, if the text sets one without expressions.
     pub(crate) fn fixed_sender(&self) -> Option<lettre::Address> {
         self.addresses().fixed_sender()
     }

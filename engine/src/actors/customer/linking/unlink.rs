@@ -44,7 +44,8 @@ impl AwakeCustomer {
         }
         let read = leaving.read_others(&self.context, &self.me.workspace).await;
         read.map_err(unread)?;
-        // Times that the leaving records cannot account for stay, even if `retention.ended` has deleted their signals.
+        // Keep the signal times outside the unlinked records' range. They belong to the remaining customer, even if
+        // `retention.ended` has deleted the signals.
         let mut staying = Activity::default();
         for (kind, theirs) in &leaving.collector.0.signals {
             let known = record.customer.activity.signals.get(kind).into_iter();
@@ -91,7 +92,8 @@ impl AwakeCustomer {
         }
     }
 
-    /// Adds the activity and tallies of the remaining records to a step. A detached record has no `types`, and counts them all.
+    /// Adds the activity and tallies of the remaining records to a step. For a detached record, `types` is `None` and every
+    /// signal type is counted.
     async fn recount(
         &mut self,
         response: Response,

@@ -21,7 +21,7 @@ pub enum Slot {
     Evicted(u64, Option<NonZeroI64>),
 }
 
-// Every customer has a slot for ever, so an evicted one must fit in the space that a packed one needs.
+// Every customer keeps a slot forever, so the evicted form must not make `Slot` any larger than the packed form does.
 const _: () = assert!(size_of::<Slot>() <= 24);
 
 /// The header, `format u8 | flags u8 | i64 LE`, lets an owner scan buckets without decoding them. The flags say what the
@@ -34,7 +34,7 @@ const USUAL_BYTES: usize = 1_024;
 const HAS_DUE: u8 = 1;
 /// Nothing can become due, and the header's number is the time of the last decision.
 const IDLE: u8 = 2;
-/// Another `i64 LE` follows the head: when the audiences of its customers are due. From level 9.
+/// The header is followed by another `i64 LE`: when the customers' audiences are due. Used from feature level 9.
 const AUDIENCES_DUE: u8 = 4;
 /// The format of an evicted bucket. It has no messages, and the header's number is its chain hash.
 const EVICTED: u8 = 2;
@@ -184,7 +184,7 @@ impl Slot {
         )
     }
 
-    /// When the audiences of its customers are due, without unpacking it.
+    /// When the audiences of the bucket's customers are due, read without unpacking it.
     pub fn audiences_due(&self) -> Option<Time> {
         match self {
             Slot::Awake(bucket) => audiences_due(bucket),
