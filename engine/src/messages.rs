@@ -1,4 +1,4 @@
-//! The message record, which answers what happened to each outgoing message. docs/messages.md describes it.
+//! The message record, which answers what happened to each outgoing message. docs/messages/messages.md describes it.
 //!
 //! It has no store of its own. A `Follower` derives events from one record's decisions, and [`fold`] combines the events of
 //! all of a customer's records. Audiences, email reports, streams, exports and `Customers.ListMessages` all read it this way.

@@ -1,5 +1,5 @@
 //! Moves a running execution to another version of its journey. [`crate::decide::migrate`] makes the decision, and
-//! docs/versions.md describes the rules.
+//! docs/journeys/versions.md describes the rules.
 
 pub(crate) mod backfill;
 mod carried;

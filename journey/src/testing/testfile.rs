@@ -22,7 +22,7 @@
 //!         expect: { status: completed, outcome: lost, stage: abandoned }
 //! ```
 //!
-//! docs/journey-tests.md describes every key, including those for versions, merges, history, messages and audiences.
+//! docs/journeys/journey-tests.md describes every key, including those for versions, merges, history, messages and audiences.
 
 use crate::audience::Audience;
 use crate::compiled::Compiled;

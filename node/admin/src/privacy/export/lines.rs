@@ -1,4 +1,4 @@
-//! The lines of an export. Their fields are a public format, described in `docs/privacy.md`.
+//! The lines of an export. Their fields are a public format, described in `docs/customers/privacy.md`.
 
 use super::audiences::{measures, memberships};
 use serde_json::{Map, Value as Json, json};
