@@ -39,6 +39,46 @@ fn the_engine_and_the_simulator_agree_on_audiences() {
     );
 }
 
+/// Only the engine's catalog lets a plan skip definitions, so the simulator shows what the full plan would be.
+#[test]
+fn the_shortcut_for_plain_journeys_changes_no_receipt_or_event() {
+    let publish = |rules: &str| {
+        let stages = "[{ stage: open, transitions: [{ to: done, on: x.paid }] }, { stage: done, end: done }]";
+        let text = format!("journey: j\n{rules}\nentry: [{{ on: x.start }}]\nstages: {stages}");
+        Step::Publish("j", text)
+    };
+    let ann = Identifier::new(script::IDENTIFIERS[0], "ann").expect("an identifier");
+    let send = |id: &str, kind: &str| {
+        let mut signal = script::signal(id, kind, &ann);
+        signal.data = script::object(r#"{"order": "a"}"#);
+        Step::Send(signal)
+    };
+    let steps = [
+        publish("reentry: { mode: after_exit }"),
+        send("1", "x.start"),
+        send("2", "x.other"),
+        send("3", "x.paid"),
+        send("4", "x.paid"),
+        send("5", "x.start"),
+        send("6", "x.paid"),
+        // The next signal names an instance, so it no longer concerns the ended run.
+        publish("instance_key: signal.data.order"),
+        send("7", "x.paid"),
+    ];
+    let mut seen = BTreeSet::new();
+    assert_eq!(agree(&steps, &mut seen), Ok(()));
+    assert!(
+        seen.contains("unmatched") && seen.contains("ended"),
+        "{seen:?}"
+    );
+
+    let mut engine = Engine::start();
+    engine.perform(&steps[0]);
+    let view = engine.shard.view();
+    let catalog = view.workspace_or_empty(WORKSPACE);
+    assert!(catalog.is_plain("j") && !catalog.may_start("x.paid"));
+}
+
 /// Checks the law, and that the scripts have caused the `expected` receipts and events.
 fn check_agreement(generate: fn(&mut Random) -> Vec<Step>, expected: &[&str]) {
     let mut seen = BTreeSet::new();
