@@ -264,6 +264,20 @@ async fn zoho_keeps_a_later_lead_apart_and_follows_an_address_through_deals_alon
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stale_deal_does_not_replace_an_address_that_the_contact_confirmed() -> Result<()> {
+    let shop = &Shop::open(Setup::default()).await?;
+    run(shop, "identity put zoho_crm_id email").await?;
+    publish(&shop.client, OFFER).await?;
+    let url = &install(shop, "zoho_crm").await?;
+    let story = json!({ "one": ["zoho_crm_id=1"], "events": [
+        { "event": "deal.won", "id": 8, "contact_id": 1, "email": "new%@example.org", "modified_time": "2026-03-01T10:00:00Z" },
+        { "event": "contact.updated", "id": 1, "contact_id": 1, "email": "new%@example.org", "modified_time": "2026-03-02T10:00:00Z" },
+        { "event": "deal.won", "id": 9, "contact_id": 1, "email": "old%@example.org", "modified_time": "2026-03-03T10:00:00Z" },
+    ] });
+    tell(shop, url, &story, ORDERS[0], 1).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restore_keeps_merges_and_a_late_merge_still_respects_an_erasure() -> Result<()> {
     let shop = &Shop::open(Setup::default()).await?;
     run(shop, "identity put hubspot_id email").await?;

@@ -78,6 +78,15 @@ fn predates_lead(contact: &Customer, address: &Identifier, lead_at: i64) -> bool
         .is_some_and(|at| at.0.saturating_add(CONVERSION_TIME) < lead_at)
 }
 
+/// Whether a dated event has repeated the address that an undated copy supplied. Such a copy gives a first address no
+/// time, and a later address only one.
+fn is_confirmed(customer: &Customer) -> bool {
+    let addresses = customer.identifiers.iter().filter(|one| one.name == EMAIL);
+    let is_first = addresses.count() == 1;
+    let latest = customer.links.latest.get(EMAIL);
+    latest.is_some_and(|latest| is_first || latest.since.is_some_and(|at| at < latest.occurred))
+}
+
 /// A signal type without its last word, such as `zoho_crm.deal`.
 fn record_type(kind: &str) -> &str {
     kind.rsplit_once('.').map_or(kind, |(record, _)| record)
@@ -381,6 +390,7 @@ impl<'a> Follower<'a> {
             Some(time) if time > UNDATED.0 => (!is_known || origin.is_some()).then_some(time),
             _ if is_known => None,
             Some(_) if origin != Some(record_type(&self.event.signal.r#type)) => None,
+            Some(_) if is_confirmed(customer) => None,
             _ => Some(self.time()),
         }
     }
