@@ -1,7 +1,7 @@
 // Dashboards. The expected records are worked out here from the raw events, independently of the server.
 import type { Locator } from "playwright-core";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
-import type { Card, Compare, Metric } from "../src/api/dashboards";
+import type { Card, Compare, Metric } from "../src/api/analytics/dashboards";
 import { sharedBrowser } from "./browser";
 import { fitsPhone, picture } from "./screens";
 import { apiOf } from "./server";

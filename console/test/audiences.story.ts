@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterEach, expect, inject, test } from "vitest";
-import { Audiences, AudienceState, BroadcastState } from "../src/api/audiences";
+import { Audiences, AudienceState, BroadcastState } from "../src/api/audiences/audiences";
 import { SuppressionReason, Suppressions } from "../src/api/generated/sojourn/v1/suppressions_pb";
 import { plain } from "../src/document";
 import { blankCanvas, button, choose, enter, field, group } from "./canvas";

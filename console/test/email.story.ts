@@ -1,7 +1,7 @@
 // Email from writing to delivery: templates, the inbox, consent, the suppression list, caps and quiet hours.
 import { readFile } from "node:fs/promises";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
-import { SuppressionReason } from "../src/api/suppressions";
+import { SuppressionReason } from "../src/api/messaging/suppressions";
 import { sharedBrowser } from "./browser";
 import { type Api, apiOf } from "./server";
 import { everybodyLeaves, User } from "./user";

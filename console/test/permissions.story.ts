@@ -9,7 +9,7 @@ import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { pathViews, type Route, settingsParts, write } from "../src/address/route";
 import { People } from "../src/api/generated/sojourn/v1/people_pb";
-import { Views } from "../src/api/views";
+import { Views } from "../src/api/workspaces/views";
 import { sharedBrowser } from "./browser";
 import { binary, type Sojourn, startSojourn } from "./server";
 import { everybodyLeaves, User } from "./user";

@@ -1,7 +1,7 @@
 // Reports on the properties of events, in a shop that is small enough to check by eye.
 import type { Locator } from "playwright-core";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
-import type { Card } from "../src/api/dashboards";
+import type { Card } from "../src/api/analytics/dashboards";
 import { sharedBrowser } from "./browser";
 import { fitsPhone, picture } from "./screens";
 import { apiOf } from "./server";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterEach, expect, inject, onTestFinished, test } from "vitest";
-import { Workspaces } from "../src/api/workspaces";
+import { Workspaces } from "../src/api/workspaces/workspaces";
 import { sharedBrowser } from "./browser";
 import { apiOf, binary, startServing } from "./server";
 import { everybodyLeaves, User } from "./user";

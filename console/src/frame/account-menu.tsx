@@ -1,7 +1,7 @@
 import { useId, useRef } from "react";
 import { Link } from "../address";
 import { toApiError } from "../api";
-import { logOut, useSession } from "../api/session";
+import { logOut, useSession } from "../api/access/session";
 import { Button, ErrorBox, Icon, Quiet, useWrite } from "../components";
 import { myName } from "../words/me";
 import style from "./account-menu.module.css";

@@ -2,7 +2,7 @@
 // returns to the same page.
 import { lazy, Suspense, useEffect, useState } from "react";
 import { queries, sessionEvents, useAnswer } from "../api";
-import { loadSession, refreshSession, SessionContext, sessionKey, unrestricted } from "../api/session";
+import { loadSession, refreshSession, SessionContext, sessionKey, unrestricted } from "../api/access/session";
 import { Frame } from "./frame";
 import { Landing } from "./landing";
 import { Permissions } from "./permissions";

@@ -4,7 +4,7 @@ import { Announcer, Button, ErrorBox, IconButton, Waiting } from "../components"
 import { clockSeconds, clockTime, micros } from "../words/times";
 import { refusal } from "../words/api-error";
 import { useConnection } from "../api";
-import { useIsSample } from "../api/sample";
+import { useIsSample } from "../api/journeys/sample";
 import { AccountMenu } from "./account-menu";
 import style from "./frame.module.css";
 import { Navigation } from "./navigation";

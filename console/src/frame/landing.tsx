@@ -1,8 +1,8 @@
 // Chooses the workspace for an address that names none.
 import { type ReactNode, useEffect, useState } from "react";
 import { assumeWorkspace, defaultWorkspace, go, useRoute } from "../address";
-import { useSession } from "../api/session";
-import { useWorkspaces, WorkspaceState } from "../api/workspaces";
+import { useSession } from "../api/access/session";
+import { useWorkspaces, WorkspaceState } from "../api/workspaces/workspaces";
 
 const storageKey = "workspace";
 

@@ -1,7 +1,7 @@
 import { useId } from "react";
 import { Link, needsOf, type Route, usePermissions, useRoute } from "../address";
 import { useRead } from "../api";
-import { Templates } from "../api/templates";
+import { Templates } from "../api/messaging/templates";
 import { Icon, type IconName, Spoken } from "../components";
 import style from "./frame.module.css";
 import { useProblems } from "./problems";

@@ -1,6 +1,6 @@
 import { useState } from "react";
 import { change, ifSupported, refreshAll } from "../api";
-import { Workspaces } from "../api/workspaces";
+import { Workspaces } from "../api/workspaces/workspaces";
 import { Check, Decision, TextField } from "../components";
 import { RecordingCheck } from "../components/recording-check";
 import { bind } from "../components/submit";

@@ -1,7 +1,7 @@
 // Gives the pages the user's permissions in the current workspace.
 import { type ReactNode, useCallback } from "react";
 import { type Can, CanContext, needsOf, useRoute, type WorkspaceRoute } from "../address";
-import { useSession } from "../api/session";
+import { useSession } from "../api/access/session";
 import { Empty, Page, Panel } from "../components";
 
 export function Permissions({ children }: { children: ReactNode }) {

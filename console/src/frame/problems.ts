@@ -2,7 +2,7 @@
 import type { Route } from "../address";
 import { many } from "../words/numbers";
 import { Cluster, problemsOf, useCount, useRead } from "../api";
-import { useFiringAlerts } from "../api/alerts";
+import { useFiringAlerts } from "../api/journeys/alerts";
 
 export function useProblems(workspace: string): Partial<Record<Route["page"], string>> {
   const cluster = useRead(Cluster.method.getStatus, {}).data;

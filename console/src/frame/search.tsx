@@ -2,8 +2,8 @@ import { type KeyboardEvent, useId, useLayoutEffect, useMemo, useRef, useState }
 import { go, needsOf, usePermissions, useRoute } from "../address";
 import { Icon, Spoken } from "../components";
 import { Executions, Journeys, matching, useAnswer, useFound, useRead } from "../api";
-import { useJourneys } from "../api/journey";
-import { placeOf, useViews } from "../api/views";
+import { useJourneys } from "../api/journeys/journey";
+import { placeOf, useViews } from "../api/workspaces/views";
 import type { Found } from "./find";
 import style from "./search.module.css";
 

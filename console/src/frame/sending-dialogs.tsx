@@ -10,7 +10,7 @@ import {
   type SendingStatus,
   useSending,
   waitingIn,
-} from "../api/sending";
+} from "../api/messaging/sending";
 import { Decision, ErrorBox, SelectField, Table, TextField, useWho, Waiting } from "../components";
 import { number } from "../words/numbers";
 import { titleOf } from "../words/states";

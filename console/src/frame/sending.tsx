@@ -2,7 +2,7 @@
 import { lazy, Suspense, useState } from "react";
 import { createPortal } from "react-dom";
 import { useCan, useRoute } from "../address";
-import { CLUSTER, type SendingPause, useSending, waitingIn } from "../api/sending";
+import { CLUSTER, type SendingPause, useSending, waitingIn } from "../api/messaging/sending";
 import { Button, Icon } from "../components";
 import { many } from "../words/numbers";
 import { moment } from "../words/times";

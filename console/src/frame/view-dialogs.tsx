@@ -5,7 +5,7 @@ import { myName } from "../words/me";
 import { when } from "../words/times";
 import { Failed, refusal } from "../words/api-error";
 import { change, refreshAll } from "../api";
-import { useViews, type View, Views } from "../api/views";
+import { useViews, type View, Views } from "../api/workspaces/views";
 
 export function Save({ workspace, address, close }: { workspace: string; address: string; close: () => void }) {
   const views = useViews(workspace);

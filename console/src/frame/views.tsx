@@ -3,7 +3,7 @@ import { useState } from "react";
 import { Link, needsOf, usePermissions, useRoute } from "../address";
 import { Icon, IconButton } from "../components";
 import { useAnswer } from "../api";
-import { addressOf, placeOf, useViews } from "../api/views";
+import { addressOf, placeOf, useViews } from "../api/workspaces/views";
 import style from "./frame.module.css";
 
 /** The rows that fit below the pages in a window 900 px high. */

@@ -1,7 +1,7 @@
 import { lazy, Suspense, useId, useRef, useState } from "react";
 import { go, type Route, useRoute } from "../address";
-import { useSession } from "../api/session";
-import { titleOf, useWorkspaces, type Workspace, WorkspaceState } from "../api/workspaces";
+import { useSession } from "../api/access/session";
+import { titleOf, useWorkspaces, type Workspace, WorkspaceState } from "../api/workspaces/workspaces";
 import { Icon, Quiet, SearchField, ErrorBox } from "../components";
 import { rememberWorkspace } from "./landing";
 import style from "./workspace-switcher.module.css";

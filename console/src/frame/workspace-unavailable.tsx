@@ -1,6 +1,6 @@
 import { change, refreshAll } from "../api";
-import { useSession } from "../api/session";
-import { titleOf, type Workspace, Workspaces, WorkspaceState } from "../api/workspaces";
+import { useSession } from "../api/access/session";
+import { titleOf, type Workspace, Workspaces, WorkspaceState } from "../api/workspaces/workspaces";
 import { Button, Empty, ErrorBox, Page, Panel, useWrite } from "../components";
 import { myName } from "../words/me";
 import { moment, now } from "../words/times";

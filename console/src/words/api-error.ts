@@ -1,4 +1,4 @@
-// What went wrong, in words that say what to do. Made from errors of the server in api/errors.ts.
+// What went wrong, in words that say what to do. Made from errors of the server in api/core/errors.ts.
 export interface ApiError {
   /** What failed, in one sentence. */
   title: string;

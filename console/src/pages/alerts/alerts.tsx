@@ -16,8 +16,15 @@ import {
   Time,
 } from "../../components";
 import { useRead } from "../../api";
-import { type Alert, Alerts, type AlertSettingsResponse, alertTitle, placeOf, stalledJourneys } from "../../api/alerts";
-import { useTitles } from "../../api/titles";
+import {
+  type Alert,
+  Alerts,
+  type AlertSettingsResponse,
+  alertTitle,
+  placeOf,
+  stalledJourneys,
+} from "../../api/journeys/alerts";
+import { useTitles } from "../../api/journeys/titles";
 import style from "./alerts.module.css";
 import { NotificationStatus, Recipients } from "./recipients";
 import { RuleDialog, type RuleKey } from "./rule-dialog";

@@ -22,7 +22,7 @@ import {
   AlertRecipientSchema,
   Alerts,
   NotificationState,
-} from "../../api/alerts";
+} from "../../api/journeys/alerts";
 import style from "./alerts.module.css";
 import { SaveDialog, type SettingsProps } from "./save";
 

@@ -3,7 +3,7 @@ import { create } from "@bufbuild/protobuf";
 import { useId, useState } from "react";
 import { Check, SelectField, TextField } from "../../components";
 import { Journeys, useRead } from "../../api";
-import { AlertKind, type AlertRule, AlertRuleSchema } from "../../api/alerts";
+import { AlertKind, type AlertRule, AlertRuleSchema } from "../../api/journeys/alerts";
 import { DurationField, SaveDialog, secondsOf, type SettingsProps, typed } from "./save";
 
 export type RuleKey = Pick<AlertRule, "kind" | "subject">;

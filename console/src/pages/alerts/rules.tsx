@@ -3,9 +3,9 @@ import { useState } from "react";
 import { Button, type Column, Panel, Quiet, Table, Tag, Time } from "../../components";
 import { many } from "../../words/numbers";
 import { span } from "../../words/times";
-import { AlertKind, type AlertRule, type WatchedSignal } from "../../api/alerts";
+import { AlertKind, type AlertRule, type WatchedSignal } from "../../api/journeys/alerts";
 import style from "./alerts.module.css";
-import { useSignalTitles } from "../../api/signal-titles";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import { isSameRule, kinds, type RuleKey } from "./rule-dialog";
 import { DurationField, SaveDialog, secondsOf, type SettingsProps, typed } from "./save";
 

@@ -4,7 +4,7 @@ import type { ComponentProps } from "react";
 import { Decision, SelectField, TextField, useWho } from "../../components";
 import { type Unit, units } from "../../document/duration";
 import { change, refreshAll } from "../../api";
-import { Alerts, type AlertSettings, type AlertSettingsResponse, AlertSettingsSchema } from "../../api/alerts";
+import { Alerts, type AlertSettings, type AlertSettingsResponse, AlertSettingsSchema } from "../../api/journeys/alerts";
 import style from "./alerts.module.css";
 
 export interface SettingsProps {

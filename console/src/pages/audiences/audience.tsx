@@ -2,10 +2,10 @@
 import { useState } from "react";
 import { go, Link, useCan, type WorkspaceRoute } from "../../address";
 import { change, refreshAll, useRead } from "../../api";
-import { audienceTitle } from "../../api/audience-list";
-import { type Audience, Audiences } from "../../api/audiences";
-import { useSignalTitles } from "../../api/signal-titles";
-import { useTitles } from "../../api/titles";
+import { audienceTitle } from "../../api/audiences/audience-list";
+import { type Audience, Audiences } from "../../api/audiences/audiences";
+import { useSignalTitles } from "../../api/signals/signal-titles";
+import { useTitles } from "../../api/journeys/titles";
 import { AsCommand, Button, buttonClass, Decision, Menu, Page, Panel, Shown, Time, useWho } from "../../components";
 import { audienceLabel } from "../../document/measure";
 import { many } from "../../words/numbers";

@@ -1,9 +1,9 @@
 // A workspace's audiences.
 import { Link, type WorkspaceRoute } from "../../address";
-import { audienceTitle, useAudiences } from "../../api/audience-list";
-import type { Audience } from "../../api/audiences";
-import { useSignalTitles } from "../../api/signal-titles";
-import { useTitles } from "../../api/titles";
+import { audienceTitle, useAudiences } from "../../api/audiences/audience-list";
+import type { Audience } from "../../api/audiences/audiences";
+import { useSignalTitles } from "../../api/signals/signal-titles";
+import { useTitles } from "../../api/journeys/titles";
 import { AsCommand, buttonClass, type Column, Empty, Page, Panel, Quiet, Shown, Table, Time } from "../../components";
 import { audienceLabel } from "../../document/measure";
 import { many, number } from "../../words/numbers";

@@ -2,9 +2,9 @@
 import { lazy, Suspense, useId, useState } from "react";
 import { go, Link, type WorkspaceRoute } from "../../address";
 import { call, change, refreshAll, useAnswer } from "../../api";
-import { audienceTitle, useAudiences } from "../../api/audience-list";
-import { type Audience, Audiences } from "../../api/audiences";
-import { zoneForNewJourney } from "../../api/workspaces";
+import { audienceTitle, useAudiences } from "../../api/audiences/audience-list";
+import { type Audience, Audiences } from "../../api/audiences/audiences";
+import { zoneForNewJourney } from "../../api/workspaces/workspaces";
 import { Button, buttonClass, Choice, Decision, Notice, Page, Panel, Shown, useWho, Waiting } from "../../components";
 import { isMap, plain, textOf } from "../../document";
 import { blankRow, printCondition } from "../../document/condition-edit";

@@ -1,11 +1,11 @@
 // An audience's definition as a form. It edits the YAML in place, so comments stay.
 import { useId, useMemo, useState } from "react";
 import { Journeys, useRead } from "../../api";
-import { Audiences } from "../../api/audiences";
-import { fieldExpression, useCatalogue } from "../../api/catalogue";
-import { customerFields } from "../../api/customer-fields";
-import { fieldTypes } from "../../api/field-types";
-import { Templates } from "../../api/templates";
+import { Audiences } from "../../api/audiences/audiences";
+import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
+import { customerFields } from "../../api/customers/customer-fields";
+import { fieldTypes } from "../../api/signals/field-types";
+import { Templates } from "../../api/messaging/templates";
 import { Button, MoreOptions, Panel, SelectField, TextField } from "../../components";
 import { Amount, Input } from "../../components/conditions/controls";
 import { ConditionRows, type Vocabulary } from "../../components/conditions/rows";

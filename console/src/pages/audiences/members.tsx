@@ -1,7 +1,7 @@
 // An audience's members, a page at a time, and the file that has all of them.
 import { Link } from "../../address";
 import { toApiError, useAnswer } from "../../api";
-import { type Audience, type AudienceCustomer, listMembers } from "../../api/audiences";
+import { type Audience, type AudienceCustomer, listMembers } from "../../api/audiences/audiences";
 import {
   Button,
   type Column,
@@ -15,7 +15,7 @@ import {
   Time,
   usePager,
 } from "../../components";
-import { startDownload } from "../../api/start-download";
+import { startDownload } from "../../api/customers/start-download";
 import type { Cell } from "../../components/csv";
 import { Failed } from "../../words/api-error";
 import { toDate } from "../../words/times";

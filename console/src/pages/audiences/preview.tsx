@@ -1,7 +1,7 @@
 // The live count of a definition that is being edited, with sample members.
 import { useState } from "react";
 import { useAnswer, useSettled } from "../../api";
-import { type PreviewAudienceResponse, previewAudience } from "../../api/audiences";
+import { type PreviewAudienceResponse, previewAudience } from "../../api/audiences/audiences";
 import { Button, ErrorBox, Notice, Panel, Quiet, Waiting } from "../../components";
 import { many, number, percent } from "../../words/numbers";
 import { sentence } from "../../words/states";

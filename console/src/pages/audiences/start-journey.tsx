@@ -2,8 +2,8 @@
 import { useState } from "react";
 import { go } from "../../address";
 import { call, change, Journeys, useAnswer, useRead } from "../../api";
-import { audienceTitle } from "../../api/audience-list";
-import { type Audience, Audiences, countTimeout } from "../../api/audiences";
+import { audienceTitle } from "../../api/audiences/audience-list";
+import { type Audience, Audiences, countTimeout } from "../../api/audiences/audiences";
 import { Check, Decision, MoreOptions, SelectField, Shown, useWho } from "../../components";
 import { ReachSummary, useCeiling } from "../../components/reach";
 import { newId } from "../../words/ids";

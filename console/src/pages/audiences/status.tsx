@@ -1,7 +1,7 @@
 // An audience's state, and what uses it.
 import { Link } from "../../address";
-import { type Audience, AudienceState } from "../../api/audiences";
-import type { Titles } from "../../api/titles";
+import { type Audience, AudienceState } from "../../api/audiences/audiences";
+import type { Titles } from "../../api/journeys/titles";
 import { Notice, Quiet, Tag } from "../../components";
 import { many } from "../../words/numbers";
 import style from "./audiences.module.css";

@@ -12,7 +12,7 @@ import {
   useFound,
   useSettled,
 } from "../../api";
-import { Audiences, type WhyAudienceResponse } from "../../api/audiences";
+import { Audiences, type WhyAudienceResponse } from "../../api/audiences/audiences";
 import { ErrorBox, type IconName, Notice, Panel, Tag, TextField, type Tone } from "../../components";
 import { fieldLabel } from "../../document/labels";
 import { audienceLabel } from "../../document/measure";

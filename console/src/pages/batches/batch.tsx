@@ -10,9 +10,9 @@ import {
   describeOperation,
   listResults,
   processed,
-} from "../../api/batches";
-import { type Titles, useTitles } from "../../api/titles";
-import { startDownload } from "../../api/start-download";
+} from "../../api/executions/batches";
+import { type Titles, useTitles } from "../../api/journeys/titles";
+import { startDownload } from "../../api/customers/start-download";
 import {
   AsCommand,
   buttonClass,

@@ -1,7 +1,7 @@
 // The workspace's batches, with their progress.
 import { Link, type WorkspaceRoute } from "../../address";
 import { useRead } from "../../api";
-import { type Batch, Batches, describeOperation } from "../../api/batches";
+import { type Batch, Batches, describeOperation } from "../../api/executions/batches";
 import { AsCommand, buttonClass, type Column, Empty, Page, Panel, Shown, Table, Tag, Time } from "../../components";
 import { number } from "../../words/numbers";
 import { BatchPage } from "./batch";

@@ -2,7 +2,14 @@
 import { useState } from "react";
 import { usePermissions } from "../../address";
 import { change, refreshAll } from "../../api";
-import { type Batch, Batches, BatchState, describeOperation, operationNeeds, processed } from "../../api/batches";
+import {
+  type Batch,
+  Batches,
+  BatchState,
+  describeOperation,
+  operationNeeds,
+  processed,
+} from "../../api/executions/batches";
 import { Button, Decision, type IconName, Quiet, Tag, TextField, type Tone, useWho } from "../../components";
 import { bind } from "../../components/submit";
 import { number } from "../../words/numbers";

@@ -2,8 +2,8 @@
 import { useId, useState } from "react";
 import { go, useCan } from "../../address";
 import { call, change, refreshAll, useAnswer, useRead } from "../../api";
-import { Audiences, type Broadcast, BroadcastState, countTimeout } from "../../api/audiences";
-import { Templates } from "../../api/templates";
+import { Audiences, type Broadcast, BroadcastState, countTimeout } from "../../api/audiences/audiences";
+import { Templates } from "../../api/messaging/templates";
 import { AsCommand, Button, Decision, Notice, Page, Panel, Quiet, Shown, Time, useWho } from "../../components";
 import { EmailView } from "../../components/email/email";
 import { useCeiling } from "../../components/reach";

@@ -1,8 +1,8 @@
 // A workspace's broadcasts, with their results.
 import { Link, useCan, type WorkspaceRoute } from "../../address";
 import { useRead } from "../../api";
-import { useAudienceTitles } from "../../api/audience-list";
-import { Audiences, type Broadcast } from "../../api/audiences";
+import { useAudienceTitles } from "../../api/audiences/audience-list";
+import { Audiences, type Broadcast } from "../../api/audiences/audiences";
 import { AsCommand, buttonClass, type Column, Empty, Notice, Page, Panel, Shown, Table, Time } from "../../components";
 import { many, number, percent } from "../../words/numbers";
 import { broadcastTitle } from "../../words/states";

@@ -9,8 +9,8 @@ import {
   MessageStatus,
   statusTitle,
   useMessages,
-} from "../../api/messages";
-import { startDownload } from "../../api/start-download";
+} from "../../api/messaging/messages";
+import { startDownload } from "../../api/customers/start-download";
 import { type Column, Panel, SaveTable, Shown, usePager } from "../../components";
 import { Select } from "../../components/conditions/controls";
 import type { Cell } from "../../components/csv";

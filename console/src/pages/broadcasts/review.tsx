@@ -2,8 +2,8 @@
 import { type ReactNode, useId, useRef, useState } from "react";
 import { go } from "../../address";
 import { call, change, refreshAll, useAnswer } from "../../api";
-import { useAudiences } from "../../api/audience-list";
-import { Audiences, AudienceState, countTimeout } from "../../api/audiences";
+import { useAudiences } from "../../api/audiences/audience-list";
+import { Audiences, AudienceState, countTimeout } from "../../api/audiences/audiences";
 import {
   announce,
   AsCommand,

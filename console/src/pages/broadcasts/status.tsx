@@ -1,8 +1,8 @@
 // A broadcast's state, progress and content in words.
 import { Link } from "../../address";
-import { useAudienceTitles } from "../../api/audience-list";
-import { type Broadcast, type BroadcastContent, BroadcastState } from "../../api/audiences";
-import { useTopics } from "../../api/topics";
+import { useAudienceTitles } from "../../api/audiences/audience-list";
+import { type Broadcast, type BroadcastContent, BroadcastState } from "../../api/audiences/audiences";
+import { useTopics } from "../../api/messaging/topics";
 import { type IconName, Tag, type Tone } from "../../components";
 import { list, number } from "../../words/numbers";
 import { broadcastTitle, titleOf } from "../../words/states";

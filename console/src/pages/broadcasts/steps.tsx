@@ -1,12 +1,12 @@
 // The first three steps of a new broadcast: its audience, message and time.
 import { Link } from "../../address";
 import { call, Customers, useAnswer, useRead } from "../../api";
-import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audience-list";
-import { Audiences, AudienceState, listMembers } from "../../api/audiences";
-import { useSignalTitles } from "../../api/signal-titles";
-import { Templates } from "../../api/templates";
-import { useTopics } from "../../api/topics";
-import { useWorkspace } from "../../api/workspaces";
+import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audiences/audience-list";
+import { Audiences, AudienceState, listMembers } from "../../api/audiences/audiences";
+import { useSignalTitles } from "../../api/signals/signal-titles";
+import { Templates } from "../../api/messaging/templates";
+import { useTopics } from "../../api/messaging/topics";
+import { useWorkspace } from "../../api/workspaces/workspaces";
 import { Button, Check, Icon, Notice, Panel, Quiet, SelectField, Shown, TextField } from "../../components";
 import { EmailView } from "../../components/email/email";
 import { emailWithSamples } from "../../document/samples";

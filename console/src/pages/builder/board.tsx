@@ -4,7 +4,7 @@ import type { Journey, Unreadable } from "../../document";
 import { Button, Empty, Icon, announce } from "../../components";
 import { type Chosen, Drawing, type Edits, type Route, figuresOf } from "../../components/drawing";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
-import { useMessagePeriod } from "../../api/daily";
+import { useMessagePeriod } from "../../api/analytics/daily";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
 import { connect } from "./gestures";

@@ -4,8 +4,8 @@ import { plain, textOf, valueAt } from "../../document";
 import { isId } from "../../document/ids";
 import { myName } from "../../words/me";
 import { type Draft, Journeys, call, change } from "../../api";
-import { createUnderFreeId, journeyIds, wasPublished } from "../../api/journey-ids";
-import { zoneForNewJourney } from "../../api/workspaces";
+import { createUnderFreeId, journeyIds, wasPublished } from "../../api/journeys/journey-ids";
+import { zoneForNewJourney } from "../../api/workspaces/workspaces";
 import { blankJourney } from "./gestures";
 
 /** A journey and its tests. */

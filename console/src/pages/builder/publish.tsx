@@ -18,8 +18,8 @@ import {
   refreshAll,
   useRead,
 } from "../../api";
-import { useStageTitles } from "../../api/journey";
-import { useMigration } from "../../api/migrations";
+import { useStageTitles } from "../../api/journeys/journey";
+import { useMigration } from "../../api/journeys/migrations";
 import { type Words, wordsFor } from "./change-words";
 import style from "./dialogs.module.css";
 import type { Work } from "./drafts";

@@ -6,7 +6,7 @@ import { Button, Icon, Quiet, ErrorBox } from "../../components";
 import { many, number, percent } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { type ReplayEnd, type ReplayReport, Journeys, call, statusWord, useAnswer } from "../../api";
-import { useCan } from "../../api/can";
+import { useCan } from "../../api/access/can";
 import style from "./dialogs.module.css";
 
 /** Replaying thousands of customers takes longer than reading a page. */

@@ -1,7 +1,7 @@
 // The bar above the builder: title and save status, the Canvas and Code tabs, and the main actions.
 import { type ReactNode, useEffect } from "react";
 import { Link, useRoute } from "../../address";
-import { useWorkspace } from "../../api/workspaces";
+import { useWorkspace } from "../../api/workspaces/workspaces";
 import { Button, Choice, Icon, IconButton, Tag, buttonClass } from "../../components";
 import { many } from "../../words/numbers";
 import style from "./builder.module.css";

@@ -4,7 +4,7 @@ import { type Journey, type Value, isMap, titleOf } from "../../document";
 import { durationWords, units } from "../../document/duration";
 import { Button, Icon, type IconName } from "../../components";
 import type { NextSignal, TriedNext } from "../../api";
-import { stageTitle } from "../../api/journey";
+import { stageTitle } from "../../api/journeys/journey";
 import { Suggestions } from "./forms/input";
 import { type Step, written } from "./trial";
 import { actionAt } from "./try-step";

@@ -7,14 +7,14 @@ import { Button, Icon, IconButton, type IconName, Spoken } from "../../component
 import { actionIcons } from "../../components/drawing";
 import { moment, toDate } from "../../words/times";
 import { type TriedAction, type TriedStep, readJson } from "../../api";
-import { stageOf, stageTitle } from "../../api/journey";
-import { itemsOf } from "../../api/timeline";
+import { stageOf, stageTitle } from "../../api/journeys/journey";
+import { itemsOf } from "../../api/executions/timeline";
 import { Input } from "./forms/input";
 import { PairRows, parseValue, showValue } from "./forms/pairs";
 import { InlineCode } from "./inline-code";
 import type { Step } from "./trial";
 import { parsePlace } from "../../document/place";
-import { decodeActionError } from "../../api/legacy";
+import { decodeActionError } from "../../api/core/legacy";
 import style from "./try.module.css";
 
 function causesOf(

@@ -2,8 +2,8 @@
 import { useEffect, useRef, useState } from "react";
 import type { Journey, Value } from "../../document";
 import { Button, Icon, IconButton, Spoken, TextArea } from "../../components";
-import { useSignalTitles } from "../../api/signal-titles";
-import { summary } from "../../api/why";
+import { useSignalTitles } from "../../api/signals/signal-titles";
+import { summary } from "../../api/executions/why";
 import { InlineCode } from "./inline-code";
 import {
   expecting,

@@ -4,11 +4,11 @@ import { type Journey, type Value, isMap, textOf, textsOf, valueAt } from "../..
 import { allActionPaths, kindOf } from "../../document/actions";
 import type { Known as KnownInCode } from "../../document/complete";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
-import { fieldExpression, useCatalogue } from "../../api/catalogue";
-import { customerFields } from "../../api/customer-fields";
-import { Integrations } from "../../api/integrations";
-import { Templates } from "../../api/templates";
-import { useTopics } from "../../api/topics";
+import { fieldExpression, useCatalogue } from "../../api/signals/catalogue";
+import { customerFields } from "../../api/customers/customer-fields";
+import { Integrations } from "../../api/integrations/integrations";
+import { Templates } from "../../api/messaging/templates";
+import { useTopics } from "../../api/messaging/topics";
 
 export interface Known extends KnownInCode {
   templates: readonly { name: string; subject: string }[];

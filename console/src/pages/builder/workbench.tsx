@@ -4,7 +4,7 @@ import { go } from "../../address";
 import { at as placeIn, read } from "../../document";
 import { Editor, type EditorHandle } from "../../components/editor";
 import { Journeys, useRead } from "../../api";
-import { useTitledJourney } from "../../api/signal-titles";
+import { useTitledJourney } from "../../api/signals/signal-titles";
 import { Board } from "./board";
 import style from "./builder.module.css";
 import type { OpenedDraft } from "./drafts";

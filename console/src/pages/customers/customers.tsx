@@ -18,7 +18,7 @@ import { many, number, percent } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { titleOf } from "../../words/states";
 import { call, Customers, type CustomerSummary, useAnswer, useSettled } from "../../api";
-import { useTitles } from "../../api/titles";
+import { useTitles } from "../../api/journeys/titles";
 import { columnsOf, useChosenAttributes } from "./columns";
 import style from "./customers.module.css";
 

@@ -17,7 +17,7 @@ import {
   type Value,
   valueText,
 } from "../../api";
-import { sourceOf } from "../../api/timeline";
+import { sourceOf } from "../../api/executions/timeline";
 import style from "./attributes.module.css";
 
 const types = { text: "Text", number: "Number", boolean: "True or false", json: "JSON", none: "Not set" } as const;

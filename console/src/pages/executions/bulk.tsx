@@ -10,9 +10,9 @@ import {
   operationNeeds,
   type PreviewBatchResponse,
   startBatch,
-} from "../../api/batches";
-import { useJourneys } from "../../api/journey";
-import { type Titles, useTitles } from "../../api/titles";
+} from "../../api/executions/batches";
+import { useJourneys } from "../../api/journeys/journey";
+import { type Titles, useTitles } from "../../api/journeys/titles";
 import {
   Check,
   type Column,

@@ -6,8 +6,8 @@ import { Check, Decision, useBatch, useWho } from "../../components";
 import { list, many } from "../../words/numbers";
 import { placeWords } from "../../document/place-words";
 import style from "./executions.module.css";
-import { actionName } from "../../api/actions";
-import { titles } from "../../api/why";
+import { actionName } from "../../api/executions/actions";
+import { titles } from "../../api/executions/why";
 
 export type Deed = "move" | "hold" | "resume" | "stop" | "clear";
 

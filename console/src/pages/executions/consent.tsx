@@ -3,7 +3,7 @@ import { useState } from "react";
 import { type Identifier, Link } from "../../address";
 import { Button, Check, Decision, Panel, Quiet, Tag, Time, useWho } from "../../components";
 import { change, type GetCustomerResponse, refreshAll } from "../../api";
-import { describeConsent, describeReason, Suppressions } from "../../api/suppressions";
+import { describeConsent, describeReason, Suppressions } from "../../api/messaging/suppressions";
 import style from "./executions.module.css";
 
 interface Owner {

@@ -2,7 +2,7 @@ import { useCallback, useMemo } from "react";
 import { go, Link, type WorkspaceRoute } from "../../address";
 import { buttonClass, Page, Panel, Time, ErrorBox } from "../../components";
 import { refreshAll, type Execution, Executions, useRead, useWatch, valueText } from "../../api";
-import { useTitles } from "../../api/titles";
+import { useTitles } from "../../api/journeys/titles";
 import { customerText } from "./byhand";
 import style from "./executions.module.css";
 import { TimelineView, useTimeline } from "./timelineview";

@@ -5,7 +5,7 @@ import { Button, Decision, Panel, Tag, Time, useWho } from "../../components";
 import { newId } from "../../words/ids";
 import { list } from "../../words/numbers";
 import { change, type GetCustomerResponse, type IdentifierLink, refreshAll } from "../../api";
-import { identifierText, Linking, useIdentity } from "../../api/linking";
+import { identifierText, Linking, useIdentity } from "../../api/customers/linking";
 import style from "./executions.module.css";
 import { Merge } from "./merge";
 

@@ -47,8 +47,8 @@ import {
   useCount,
   useRead,
 } from "../../api";
-import { useAudienceOptions } from "../../api/audience-list";
-import { useJourneys } from "../../api/journey";
+import { useAudienceOptions } from "../../api/audiences/audience-list";
+import { useJourneys } from "../../api/journeys/journey";
 import { BulkDialog } from "./bulk";
 import { ByHand, customerText, type Deed, deedNeeds, deedWords } from "./byhand";
 import style from "./executions.module.css";

@@ -1,7 +1,7 @@
 // The audiences that a customer is in, or is due to join.
 import { type Identifier, Link } from "../../address";
 import type { AudienceMembership } from "../../api";
-import { useAudienceTitles } from "../../api/audience-list";
+import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { Panel, Tag } from "../../components";
 import { at, moment } from "../../words/times";
 import style from "./executions.module.css";

@@ -6,8 +6,8 @@ import { newId } from "../../words/ids";
 import { list, many } from "../../words/numbers";
 import { sentence } from "../../words/states";
 import { change, identifierOf, refreshAll, useRead, useSettled, valueText } from "../../api";
-import { identifierText, Linking, type MergeResponse } from "../../api/linking";
-import { useTitles } from "../../api/titles";
+import { identifierText, Linking, type MergeResponse } from "../../api/customers/linking";
+import { useTitles } from "../../api/journeys/titles";
 import style from "./executions.module.css";
 
 function Preview({ workspace, result }: { workspace: string; result: MergeResponse }) {

@@ -1,6 +1,6 @@
 // A customer's messages, one line each.
 import { type Identifier, Link } from "../../address";
-import { type MessageRecord, useMessages } from "../../api/messages";
+import { type MessageRecord, useMessages } from "../../api/messaging/messages";
 import { type Column, Panel, Quiet, Shown, usePager } from "../../components";
 import { MessageTable } from "../../components/message-table";
 import { broadcastOf, journeyTitle, titleOf } from "../../words/states";

@@ -2,9 +2,16 @@
 import { useState } from "react";
 import { go, type Identifier } from "../../address";
 import { change, refreshAll, toApiError } from "../../api";
-import { useCan } from "../../api/can";
-import { identifierText } from "../../api/linking";
-import { exportCustomer, type FoundRecord, Privacy, RecordMatch, RecordScope, useRecords } from "../../api/privacy";
+import { useCan } from "../../api/access/can";
+import { identifierText } from "../../api/customers/linking";
+import {
+  exportCustomer,
+  type FoundRecord,
+  Privacy,
+  RecordMatch,
+  RecordScope,
+  useRecords,
+} from "../../api/customers/privacy";
 import { Button, Check, Decision, ErrorBox, Notice, Panel, Quiet, TextField, useWho, useWrite } from "../../components";
 import { download } from "../../components/csv";
 import { newId } from "../../words/ids";

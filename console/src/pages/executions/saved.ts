@@ -1,8 +1,8 @@
 // The file that Records saves: every execution that matches the filter.
 import type { Filter } from "../../address";
 import { dueOf, type Execution, isInside, listExecutions, statusWord } from "../../api";
-import { toApiError } from "../../api/errors";
-import { startDownload } from "../../api/start-download";
+import { toApiError } from "../../api/core/errors";
+import { startDownload } from "../../api/customers/start-download";
 import type { Cell } from "../../components/csv";
 import { Failed } from "../../words/api-error";
 import { toDate } from "../../words/times";

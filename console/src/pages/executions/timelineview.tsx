@@ -18,12 +18,12 @@ import {
   useAnswer,
   valueText,
 } from "../../api";
-import { useAudienceTitles } from "../../api/audience-list";
-import { useJourneys, type Version } from "../../api/journey";
-import { useSentMessages } from "../../api/messages";
-import { useSignalTitles } from "../../api/signal-titles";
-import { daysOf, type Effect, type Item, itemsOf, type Run } from "../../api/timeline";
-import { plainItemsOf } from "../../api/timeline-plain";
+import { useAudienceTitles } from "../../api/audiences/audience-list";
+import { useJourneys, type Version } from "../../api/journeys/journey";
+import { useSentMessages } from "../../api/messaging/messages";
+import { useSignalTitles } from "../../api/signals/signal-titles";
+import { daysOf, type Effect, type Item, itemsOf, type Run } from "../../api/executions/timeline";
+import { plainItemsOf } from "../../api/executions/timeline-plain";
 import style from "./executions.module.css";
 
 /** How many entries are fetched: more when older ones are asked for. */

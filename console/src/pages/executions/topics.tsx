@@ -3,7 +3,7 @@ import { useState } from "react";
 import type { Identifier } from "../../address";
 import { Button, Check, Decision, Panel, Quiet, Tag, Time, useWho } from "../../components";
 import { change, type GetCustomerResponse, refreshAll, useRead } from "../../api";
-import { Suppressions, type TopicChoice } from "../../api/suppressions";
+import { Suppressions, type TopicChoice } from "../../api/messaging/suppressions";
 import style from "./executions.module.css";
 
 interface Owner {

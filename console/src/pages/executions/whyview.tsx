@@ -10,12 +10,20 @@ import { placeWords } from "../../document/place-words";
 import { journeyTitle, titleOf } from "../../words/states";
 import { at as atTime, exact, since } from "../../words/times";
 import { type Execution, Executions, type FailedInfo, isInside, Status, useRead, type WhyResponse } from "../../api";
-import { actionName } from "../../api/actions";
-import { useJourneys } from "../../api/journey";
-import { useSignalTitles } from "../../api/signal-titles";
+import { actionName } from "../../api/executions/actions";
+import { useJourneys } from "../../api/journeys/journey";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import { ByHand, type Deed, deedNeeds, deedsFor, deedWords, Settle } from "./byhand";
 import style from "./executions.module.css";
-import { type ConditionRow, deadlineRow, type Sign, summary, titles, wayRow, type WayRow } from "../../api/why";
+import {
+  type ConditionRow,
+  deadlineRow,
+  type Sign,
+  summary,
+  titles,
+  wayRow,
+  type WayRow,
+} from "../../api/executions/why";
 
 const signs: Record<Sign, { icon: IconName; words: string }> = {
   signal: { icon: "signal", words: "Signal" },

@@ -2,8 +2,8 @@
 import { useEffect, useRef, useState } from "react";
 import type { WorkspaceRoute } from "../../address";
 import { Journeys, useRead } from "../../api";
-import { toApiError } from "../../api/errors";
-import { ExportFormat, type ExportProgress, ExportTable, exportTable } from "../../api/exports";
+import { toApiError } from "../../api/core/errors";
+import { ExportFormat, type ExportProgress, ExportTable, exportTable } from "../../api/analytics/exports";
 import {
   AsCommand,
   Button,

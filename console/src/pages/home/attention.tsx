@@ -21,10 +21,10 @@ import {
   useRead,
   wellOf,
 } from "../../api";
-import { alertTitle, placeOf, stalledJourneys, useFiringAlerts } from "../../api/alerts";
-import { useCan } from "../../api/can";
-import { Tasks } from "../../api/tasks";
-import { useTitles } from "../../api/titles";
+import { alertTitle, placeOf, stalledJourneys, useFiringAlerts } from "../../api/journeys/alerts";
+import { useCan } from "../../api/access/can";
+import { Tasks } from "../../api/executions/tasks";
+import { useTitles } from "../../api/journeys/titles";
 import { inside } from "./counts";
 import type { Delivery } from "./email";
 import style from "./home.module.css";

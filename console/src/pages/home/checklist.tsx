@@ -2,8 +2,8 @@
 import { Link, type Route } from "../../address";
 import { buttonClass, Icon, Panel, Quiet, Spoken } from "../../components";
 import { Customers, type JourneyInfo, Journeys, useRead } from "../../api";
-import { EmailSetup, Source } from "../../api/email-setup";
-import { useSession } from "../../api/session";
+import { EmailSetup, Source } from "../../api/messaging/email-setup";
+import { useSession } from "../../api/access/session";
 import style from "./home.module.css";
 import { RecordingOffer } from "./recording";
 

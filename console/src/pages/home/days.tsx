@@ -14,7 +14,7 @@ import {
   type DailyPeriod,
   importedIn,
   isComplete,
-} from "../../api/daily";
+} from "../../api/analytics/daily";
 import { Change, type Count, countedJourneys, CountLink, Figure, InProgress, recordsIn } from "./counts";
 import style from "./home.module.css";
 

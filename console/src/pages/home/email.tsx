@@ -3,9 +3,9 @@ import { Link } from "../../address";
 import { Panel, Quiet, Tag, Time } from "../../components";
 import { number } from "../../words/numbers";
 import { call, Cluster, type JourneyInfo, Journeys, JourneyState, useAnswer, useRead } from "../../api";
-import { relayOf, type RelaySummary } from "../../api/relay";
-import { useSession } from "../../api/session";
-import { Templates } from "../../api/templates";
+import { relayOf, type RelaySummary } from "../../api/messaging/relay";
+import { useSession } from "../../api/access/session";
+import { Templates } from "../../api/messaging/templates";
 import style from "./home.module.css";
 
 export type Delivery =

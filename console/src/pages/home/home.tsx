@@ -27,9 +27,9 @@ import {
   useRead,
   useReports,
 } from "../../api";
-import { useCan } from "../../api/can";
-import { useDaily } from "../../api/daily";
-import { useIsSample } from "../../api/sample";
+import { useCan } from "../../api/access/can";
+import { useDaily } from "../../api/analytics/daily";
+import { useIsSample } from "../../api/journeys/sample";
 import { inside } from "./counts";
 import { dayColumns, DayFigures, daysLabel, DayTrend, Emails } from "./days";
 import { EmailPanel, useDelivery } from "./email";

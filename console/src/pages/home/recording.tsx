@@ -1,8 +1,8 @@
 // Offers to record every signal in a workspace that was not created in the console, such as the default one.
 import { useState } from "react";
 import { change, refreshAll } from "../../api";
-import { useSession } from "../../api/session";
-import { useWorkspace, Workspaces } from "../../api/workspaces";
+import { useSession } from "../../api/access/session";
+import { useWorkspace, Workspaces } from "../../api/workspaces/workspaces";
 import { Button, ErrorBox, Quiet, useWrite } from "../../components";
 import { RecordingCheck } from "../../components/recording-check";
 import { myName } from "../../words/me";

@@ -6,7 +6,7 @@ import { call, useAnswer } from "../../api";
 import { type PathDefinition, Paths } from "../../api/generated/sojourn/v1/paths_pb";
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
 import type { Volume } from "../../api/path-reports";
-import { usePathDefinitions } from "../../api/paths";
+import { usePathDefinitions } from "../../api/analytics/paths";
 import { type Count, CountLink } from "./counts";
 import { comparison, type Pair, WeekCell } from "./week";
 

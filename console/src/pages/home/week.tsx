@@ -3,7 +3,7 @@ import { type Column, Notice } from "../../components";
 import { many } from "../../words/numbers";
 import { date, dayKey, toDate, zoneName } from "../../words/times";
 import { call, Executions, type JourneyInfo, useAnswer, useCount } from "../../api";
-import { journeyTotal } from "../../api/daily";
+import { journeyTotal } from "../../api/analytics/daily";
 import type { CountByWeekResponse, PeriodCounts } from "../../api/generated/sojourn/v1/weeks_pb";
 import {
   Change,

@@ -3,7 +3,7 @@ import { useState } from "react";
 import { type Identifier, Link } from "../../address";
 import { Choice, type Column, Empty, Panel, Quiet, Table, Tag, Time } from "../../components";
 import { jsonText } from "../../api";
-import type { Delivery, DeliveryEvent, GetHookResponse, HookCount } from "../../api/hooks";
+import type { Delivery, DeliveryEvent, GetHookResponse, HookCount } from "../../api/integrations/hooks";
 import style from "./hooks.module.css";
 import { outcomeOf } from "./outcomes";
 

@@ -3,7 +3,7 @@ import { useState } from "react";
 import { go } from "../../address";
 import { Button, Check, Command, Decision, Notice, Panel, Quiet, Shown, Time, useWho } from "../../components";
 import { change, jsonText, refreshAll, useRead } from "../../api";
-import { type GetHookResponse, type Hook, Hooks } from "../../api/hooks";
+import { type GetHookResponse, type Hook, Hooks } from "../../api/integrations/hooks";
 import { Counts, Deliveries } from "./deliveries";
 import style from "./hooks.module.css";
 import { KeptEvents } from "./kept";

@@ -5,9 +5,9 @@ import { AsCommand, Button, type Column, Empty, Menu, Page, Panel, Quiet, Shown,
 import { LastDelivery } from "../../components/last-delivery";
 import { many } from "../../words/numbers";
 import { useRead } from "../../api";
-import { useCan } from "../../api/can";
-import { type Hook, Hooks } from "../../api/hooks";
-import { useSignalTitles } from "../../api/signal-titles";
+import { useCan } from "../../api/access/can";
+import { type Hook, Hooks } from "../../api/integrations/hooks";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import { OneHook } from "./hook";
 import { authenticationOf } from "./outcomes";
 import { PutHook } from "./put";

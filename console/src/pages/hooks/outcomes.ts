@@ -1,6 +1,6 @@
 // The words for what became of a delivery's events.
 import type { Tone } from "../../components";
-import type { Hook } from "../../api/hooks";
+import type { Hook } from "../../api/integrations/hooks";
 
 const outcomes: Record<string, readonly [words: string, tone: Tone]> = {
   accepted: ["accepted", "good"],

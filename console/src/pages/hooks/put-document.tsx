@@ -2,11 +2,11 @@
 import { useState } from "react";
 import { go } from "../../address";
 import { Decision, Notice, Quiet, Tag, TextArea, TextField, useWho } from "../../components";
-import { useSecretFields } from "../../api/secrets";
+import { useSecretFields } from "../../api/integrations/secrets";
 import { draftOf, SecretField } from "../../components/secret-field";
 import { bind } from "../../components/submit";
 import { change, jsonText, refreshAll, useRead, useSettled } from "../../api";
-import { type Hook, Hooks, type PreviewedEvent } from "../../api/hooks";
+import { type Hook, Hooks, type PreviewedEvent } from "../../api/integrations/hooks";
 import style from "./hooks.module.css";
 import { outcomeOf, verifies } from "./outcomes";
 import { NameField, nameNeeds } from "./fields";

@@ -4,7 +4,7 @@ import { go } from "../../address";
 import { Choice, Decision, Quiet, TextField, useWho } from "../../components";
 import { bind } from "../../components/submit";
 import { change, refreshAll } from "../../api";
-import { type Hook, Hooks } from "../../api/hooks";
+import { type Hook, Hooks } from "../../api/integrations/hooks";
 import { listOf, NameField, nameNeeds } from "./fields";
 import style from "./hooks.module.css";
 

@@ -2,11 +2,11 @@
 import { useId, useState } from "react";
 import { go, type Identifier } from "../../address";
 import { Button, Check, Choice, Decision, IconButton, Notice, TextArea, TextField, useWho } from "../../components";
-import { useSecretFields } from "../../api/secrets";
+import { useSecretFields } from "../../api/integrations/secrets";
 import { draftOf, hasSecret, SecretField } from "../../components/secret-field";
 import { bind } from "../../components/submit";
 import { change, refreshAll, showPlain } from "../../api";
-import { type Hook, Hooks } from "../../api/hooks";
+import { type Hook, Hooks } from "../../api/integrations/hooks";
 import { listOf, NameField, nameNeeds } from "./fields";
 import style from "./hooks.module.css";
 import { placesOf, valueAt } from "./places";

@@ -3,7 +3,7 @@ import { useState } from "react";
 import { Decision, TextArea } from "../../components";
 import { Failed, refusal } from "../../words/api-error";
 import { refreshAll } from "../../api";
-import type { Hook } from "../../api/hooks";
+import type { Hook } from "../../api/integrations/hooks";
 import { payloadWith } from "./places";
 
 function sampleOf({ customer, attributes, typeAt, idAt, idParts, timeAt, each }: Hook): unknown {

@@ -5,8 +5,8 @@ import { buttonClass, Empty, Page, Panel, Quiet, SearchField, Shown, Tag, Time }
 import { EmailView } from "../../components/email/email";
 import { many, number } from "../../words/numbers";
 import { useRead, useSettled } from "../../api";
-import { type InboxMessage, Templates } from "../../api/templates";
-import { useTitles } from "../../api/titles";
+import { type InboxMessage, Templates } from "../../api/messaging/templates";
+import { useTitles } from "../../api/journeys/titles";
 import style from "./inbox.module.css";
 import { RequestView, requestTitle } from "./request";
 

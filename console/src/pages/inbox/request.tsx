@@ -1,6 +1,6 @@
 // A request to an endpoint or a worker that a sandbox captured.
 import { titleOf } from "../../words/states";
-import type { InboxMessage } from "../../api/templates";
+import type { InboxMessage } from "../../api/messaging/templates";
 import style from "./inbox.module.css";
 
 type Request = NonNullable<InboxMessage["request"]>;

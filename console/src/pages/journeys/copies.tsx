@@ -7,9 +7,9 @@ import { MigrationOffer } from "../../components/migration";
 import { myName } from "../../words/me";
 import { Failed } from "../../words/api-error";
 import { type GetJourneyResponse, Journeys, JourneyState, change, refreshAll, toApiError } from "../../api";
-import { useStageTitles } from "../../api/journey";
-import { createUnderFreeId } from "../../api/journey-ids";
-import { useMigration } from "../../api/migrations";
+import { useStageTitles } from "../../api/journeys/journey";
+import { createUnderFreeId } from "../../api/journeys/journey-ids";
+import { useMigration } from "../../api/journeys/migrations";
 
 interface Props {
   workspace: string;

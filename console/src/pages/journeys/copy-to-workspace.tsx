@@ -7,8 +7,8 @@ import { bind } from "../../components/submit";
 import { myName } from "../../words/me";
 import { list, many } from "../../words/numbers";
 import { type CopyJourneyResponse, Journeys, change, refreshAll, useRead } from "../../api";
-import { useSession } from "../../api/session";
-import { titleOf, useWorkspaces, WorkspaceState } from "../../api/workspaces";
+import { useSession } from "../../api/access/session";
+import { titleOf, useWorkspaces, WorkspaceState } from "../../api/workspaces/workspaces";
 
 interface Props {
   workspace: string;

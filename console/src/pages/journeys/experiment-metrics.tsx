@@ -7,7 +7,7 @@ import type {
   ExperimentMetric,
   ExperimentMetricGroup,
   ExperimentPeriod,
-} from "../../api/experiments";
+} from "../../api/analytics/experiments";
 
 interface ResultProps {
   baseline: boolean;

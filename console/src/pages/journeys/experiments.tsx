@@ -4,7 +4,7 @@ import { decimal, list, many, number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { date } from "../../words/times";
 import { useRead } from "../../api";
-import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/experiments";
+import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/analytics/experiments";
 import { Metrics, Result, isMeasured } from "./experiment-metrics";
 import style from "./experiments.module.css";
 

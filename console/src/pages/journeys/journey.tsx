@@ -21,11 +21,11 @@ import { many, number } from "../../words/numbers";
 import { titleOf } from "../../words/states";
 import { date } from "../../words/times";
 import { convertedOf, ratedOf, Journeys, JourneyState, useRead } from "../../api";
-import { useCan } from "../../api/can";
-import { useMessagePeriod } from "../../api/daily";
-import { useSession } from "../../api/session";
-import { useTitledJourney } from "../../api/signal-titles";
-import { useWorkspaces } from "../../api/workspaces";
+import { useCan } from "../../api/access/can";
+import { useMessagePeriod } from "../../api/analytics/daily";
+import { useSession } from "../../api/access/session";
+import { useTitledJourney } from "../../api/signals/signal-titles";
+import { useWorkspaces } from "../../api/workspaces/workspaces";
 import style from "./journeys.module.css";
 import { StateTag } from "./state-tag";
 

@@ -28,8 +28,8 @@ import {
   useRead,
   useReports,
 } from "../../api";
-import { useCan } from "../../api/can";
-import { countedDays, countIn, useDaily } from "../../api/daily";
+import { useCan } from "../../api/access/can";
+import { countedDays, countIn, useDaily } from "../../api/analytics/daily";
 import { ChangeState } from "./state";
 import style from "./list.module.css";
 import { StateTag } from "./state-tag";

@@ -6,8 +6,8 @@ import { MigrationForm } from "../../components/migration";
 import { number } from "../../words/numbers";
 import { date } from "../../words/times";
 import { type JourneyInfo, Journeys, type VersionInfo, refreshAll, useRead } from "../../api";
-import { useStageTitles } from "../../api/journey";
-import { useCanMigrate, useMigration } from "../../api/migrations";
+import { useStageTitles } from "../../api/journeys/journey";
+import { useCanMigrate, useMigration } from "../../api/journeys/migrations";
 import { RestoreVersion } from "./copies";
 
 interface Props {

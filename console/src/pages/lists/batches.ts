@@ -8,7 +8,7 @@ import {
   EnrolmentStatus,
   type EnrolRequestSchema,
   type ReadAudienceRequestSchema,
-} from "../../api/audiences";
+} from "../../api/audiences/audiences";
 
 export type FileRequest = MessageInitShape<typeof ReadAudienceRequestSchema>;
 export type Campaign = Pick<

@@ -3,8 +3,8 @@ import { type Column, Panel, Quiet, Table, Tag } from "../../components";
 import { number } from "../../words/numbers";
 import { sentence } from "../../words/states";
 import { type ImportedOptOut, readJson, showPlain } from "../../api";
-import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences";
-import { SuppressionReason } from "../../api/suppressions";
+import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences/audiences";
+import { SuppressionReason } from "../../api/messaging/suppressions";
 import style from "./lists.module.css";
 
 const roles = [

@@ -18,9 +18,9 @@ import {
 import { quoted } from "../../words/shell";
 import { journeyTitle } from "../../words/states";
 import { type JourneyInfo, Journeys, useRead } from "../../api";
-import { Access } from "../../api/access";
-import { ColumnRole, ListPurpose } from "../../api/audiences";
-import { useJourneys } from "../../api/journey";
+import { Access } from "../../api/access/access";
+import { ColumnRole, ListPurpose } from "../../api/audiences/audiences";
+import { useJourneys } from "../../api/journeys/journey";
 import style from "./lists.module.css";
 import { sharedData } from "./batches";
 import { FileField, Reading, useReading } from "./reading";

@@ -6,7 +6,7 @@ import type { ApiError } from "../../words/api-error";
 import { many, number } from "../../words/numbers";
 import { moment } from "../../words/times";
 import { ImportStatus, refreshAll, toApiError } from "../../api";
-import { useTitles } from "../../api/titles";
+import { useTitles } from "../../api/journeys/titles";
 import style from "./lists.module.css";
 import { batchesOf, type Contact, type FileRequest, importBatch, isPending, optsOut, readAll, tally } from "./batches";
 import { Remarks } from "./columns";

@@ -3,7 +3,7 @@ import { useState } from "react";
 import type { WorkspaceRoute } from "../../address";
 import { AsCommand, Button, Page, Panel, Quiet } from "../../components";
 import { quoted } from "../../words/shell";
-import { ListPurpose } from "../../api/audiences";
+import { ListPurpose } from "../../api/audiences/audiences";
 import style from "./lists.module.css";
 import { ImportRun } from "./import-run";
 import { FileField, Reading, useReading } from "./reading";

@@ -9,7 +9,7 @@ import { quoted } from "../../words/shell";
 import { sentence } from "../../words/states";
 import { zoneName } from "../../words/times";
 import { call, useAnswer, useSettled } from "../../api";
-import { type AudienceColumn, Audiences, ColumnFormat, ListPurpose } from "../../api/audiences";
+import { type AudienceColumn, Audiences, ColumnFormat, ListPurpose } from "../../api/audiences/audiences";
 import { timeout } from "./batches";
 import { Mapping, Preview } from "./columns";
 

@@ -5,8 +5,8 @@ import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
 import { list, many, number } from "../../words/numbers";
 import type { ApiError } from "../../words/api-error";
 import { refreshAll, toApiError } from "../../api";
-import { EnrolmentStatus } from "../../api/audiences";
-import { useTitles } from "../../api/titles";
+import { EnrolmentStatus } from "../../api/audiences/audiences";
+import { useTitles } from "../../api/journeys/titles";
 import style from "./lists.module.css";
 import {
   batchesOf,

@@ -9,7 +9,7 @@ import { bytes, many } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { zoneName } from "../../words/times";
 import { call, useAnswer, useSettled } from "../../api";
-import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../api/event-logs";
+import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
 import { MappingForm, type Shape } from "./mapping";
 import { definitionName, inOwnWords } from "./messages";

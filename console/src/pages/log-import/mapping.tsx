@@ -1,7 +1,7 @@
 // The form that says which columns of a file hold the customer, the activity and the time.
 import { Check, Choice, SelectField, TextField } from "../../components";
 import { TimeZoneField } from "../../components/time-zone-field";
-import type { EventLogMapping, EventLogPreview } from "../../api/event-logs";
+import type { EventLogMapping, EventLogPreview } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
 
 export type Shape = "events" | "stages";

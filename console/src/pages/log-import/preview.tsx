@@ -1,7 +1,7 @@
 // The first events of a file, and the rows that cannot be imported.
 import { type Column, Panel, Quiet, Table } from "../../components";
 import { many, number } from "../../words/numbers";
-import type { EventLogPreview, EventLogRejection } from "../../api/event-logs";
+import type { EventLogPreview, EventLogRejection } from "../../api/signals/event-logs";
 import { inOwnWords } from "./messages";
 
 interface Event {

@@ -5,7 +5,7 @@ import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
 import type { ApiError } from "../../words/api-error";
 import { many, number } from "../../words/numbers";
 import { refreshAll, toApiError } from "../../api";
-import type { EventLogPreview } from "../../api/event-logs";
+import type { EventLogPreview } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";
 import { Rejections } from "./preview";
 import { convert, type LogRequest, prepare, send, type Totals } from "./send";

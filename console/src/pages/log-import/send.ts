@@ -8,9 +8,9 @@ import {
   type EventLogPreview,
   type EventLogRequestSchema,
   EventLogs,
-} from "../../api/event-logs";
+} from "../../api/signals/event-logs";
 import { Paths } from "../../api/generated/sojourn/v1/paths_pb";
-import { type Suppression, Suppressions } from "../../api/suppressions";
+import { type Suppression, Suppressions } from "../../api/messaging/suppressions";
 
 export type LogRequest = MessageInitShape<typeof EventLogRequestSchema> & { workspace: string; definition: string };
 

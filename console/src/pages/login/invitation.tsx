@@ -1,7 +1,13 @@
 // Accepts an invitation or a password reset. The code follows `#`, so that it reaches no server's access log.
 import { useState } from "react";
 import { change, useRead } from "../../api";
-import { browserSession, type GetInvitationResponse, People, profileTitle, workspaceTitle } from "../../api/people";
+import {
+  browserSession,
+  type GetInvitationResponse,
+  People,
+  profileTitle,
+  workspaceTitle,
+} from "../../api/access/people";
 import { Button, buttonClass, TextField, useWrite, Waiting } from "../../components";
 import { bind } from "../../components/submit";
 import { fieldErrors } from "../../words/api-error";

@@ -1,7 +1,7 @@
 // Lets someone who has an account accept or decline invitations to other workspaces.
 import { change, refreshAll, useRead } from "../../api";
 import { Members, type WorkspaceInvitation } from "../../api/generated/sojourn/v1/members_pb";
-import { profileTitle } from "../../api/people";
+import { profileTitle } from "../../api/access/people";
 import { Button, buttonClass, useWrite, Waiting } from "../../components";
 import { Card, Refusal } from "./card";
 

@@ -1,7 +1,7 @@
 import { useState } from "react";
 import { change, useRead } from "../../api";
-import { browserSession, People } from "../../api/people";
-import { refreshSession } from "../../api/session";
+import { browserSession, People } from "../../api/access/people";
+import { refreshSession } from "../../api/access/session";
 import { Button, Notice, Quiet, TextField } from "../../components";
 import { bind } from "../../components/submit";
 import { Card, Refusal } from "./card";

@@ -1,6 +1,6 @@
 // Chooses among the pages under /login. Any other address shows the login form.
 import { lazy } from "react";
-import { useSession } from "../../api/session";
+import { useSession } from "../../api/access/session";
 import { ForgotPassword } from "./forgot";
 import { Invitation } from "./invitation";
 import { Join } from "./join";

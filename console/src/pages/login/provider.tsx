@@ -1,6 +1,6 @@
 // Login through an OpenID Connect provider: the buttons that leave for it, and the page that it redirects back to.
 import { change, useAnswer, useRead } from "../../api";
-import { browserSession, type LoginOption, People } from "../../api/people";
+import { browserSession, type LoginOption, People } from "../../api/access/people";
 import { Button, buttonClass, useWrite, Waiting } from "../../components";
 import { type ApiError, Failed, refusal } from "../../words/api-error";
 import { Card, Refusal } from "./card";

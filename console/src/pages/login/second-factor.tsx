@@ -2,7 +2,7 @@
 import { type ReactNode, useState } from "react";
 import { change } from "../../api";
 import { type AuthenticatorKey, Logins } from "../../api/generated/sojourn/v1/logins_pb";
-import type { LoginResponse } from "../../api/people";
+import type { LoginResponse } from "../../api/access/people";
 import { Button, useWrite } from "../../components";
 import { CodeField, NewKey, RecoveryCodes } from "../../components/one-time-codes";
 import { bind } from "../../components/submit";

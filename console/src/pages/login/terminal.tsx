@@ -1,7 +1,7 @@
 // Shows the code that `sojourn login --browser` asks for.
 import { useState } from "react";
 import { change } from "../../api";
-import { People } from "../../api/people";
+import { People } from "../../api/access/people";
 import { Button, Command, Notice, useWrite } from "../../components";
 import { Card, Refusal } from "./card";
 

@@ -1,7 +1,13 @@
 // The page that a provider redirects back to after a test login.
 import { change, useAnswer } from "../../api";
-import { type LoginTest, LoginTests, takePendingTest, type TestedClaim, type TestedRule } from "../../api/login-tests";
-import { profileTitle, workspaceTitle } from "../../api/people";
+import {
+  type LoginTest,
+  LoginTests,
+  takePendingTest,
+  type TestedClaim,
+  type TestedRule,
+} from "../../api/access/login-tests";
+import { profileTitle, workspaceTitle } from "../../api/access/people";
 import { buttonClass, type Column, Command, Notice, Quiet, Table, Waiting } from "../../components";
 import { type ApiError, Failed } from "../../words/api-error";
 import { Card, Refusal } from "./card";

@@ -6,7 +6,7 @@ import { number, rate, percent } from "../../words/numbers";
 import { span } from "../../words/times";
 import { Journeys, useRead } from "../../api";
 import type { Comparison } from "../../api/path-reports";
-import { usePathReports } from "../../api/paths";
+import { usePathReports } from "../../api/analytics/paths";
 import { Behind } from "./behind";
 import { AddCondition, Worded } from "./conditions";
 import { END } from "./names";

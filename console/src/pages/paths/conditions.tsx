@@ -1,7 +1,7 @@
 // Whose paths are shown: the conditions, how they are taken away, and how new ones come.
 import { lazy, type ReactNode, Suspense } from "react";
 import { type Condition, conditionOf, type PathsPlace } from "../../address";
-import { useAudienceOptions } from "../../api/audience-list";
+import { useAudienceOptions } from "../../api/audiences/audience-list";
 import { Chip, Menu, type MenuItem, Picker, Spoken } from "../../components";
 import { dayKey, now } from "../../words/times";
 import { CellWords, cellKeys, FunnelWords, Time } from "./cell-words";

@@ -2,10 +2,10 @@
 import { Link } from "../../address";
 import { type Column, Empty, Panel, Shown, Table } from "../../components";
 import { many, number } from "../../words/numbers";
-import { completeReport, unlimited } from "../../api/path-records";
+import { completeReport, unlimited } from "../../api/analytics/path-records";
 import type { Conformance } from "../../api/path-reports";
-import { usePathReports } from "../../api/paths";
-import { useTitles } from "../../api/titles";
+import { usePathReports } from "../../api/analytics/paths";
+import { useTitles } from "../../api/journeys/titles";
 import { Behind } from "./behind";
 import { portion } from "./names";
 import style from "./paths.module.css";

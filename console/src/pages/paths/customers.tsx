@@ -1,13 +1,13 @@
 // Lists paths with their customers, most recently active first.
 import { conditionsOf, Link, rangeOf } from "../../address";
-import { startDownload } from "../../api/start-download";
+import { startDownload } from "../../api/customers/start-download";
 import { AsCommand, Button, type Column, Empty, Panel, savedCells, SaveTable, Shown, Table } from "../../components";
 import { many, number } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { micros, moment, span } from "../../words/times";
-import { allCases } from "../../api/path-records";
+import { allCases } from "../../api/analytics/path-records";
 import type { Case, Reports } from "../../api/path-reports";
-import { usePathReports } from "../../api/paths";
+import { usePathReports } from "../../api/analytics/paths";
 import { pathsOf } from "./names";
 import style from "./paths.module.css";
 import { Step } from "./steps";

@@ -5,7 +5,7 @@ import { Check, Choice, type Column, Panel, Picker, Shown, Table } from "../../c
 import { usePane } from "../../components/drawing/pane";
 import { number } from "../../words/numbers";
 import type { Link } from "../../api/path-reports";
-import { usePathReports } from "../../api/paths";
+import { usePathReports } from "../../api/analytics/paths";
 import { customersBehind } from "./behind";
 import { type Box, type Flow, flowOf, isActivity, OPEN, OVER, placed, type Ribbon, withOpen } from "./flow";
 import { END, type Names, portion, START } from "./names";

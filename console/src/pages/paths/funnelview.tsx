@@ -1,5 +1,5 @@
 // Path Finder's funnel, which is a funnel card with its editor.
-import type { Card } from "../../api/dashboards";
+import type { Card } from "../../api/analytics/dashboards";
 import { Panel } from "../../components";
 import { propertiesOf } from "./analytics/cards";
 import { FunnelFields } from "./analytics/funnel-fields";

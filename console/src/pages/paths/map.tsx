@@ -8,7 +8,7 @@ import { useFittingSize } from "../../components/drawing/network-fit";
 import { shapeOf } from "../../components/drawing/network-layout";
 import { number } from "../../words/numbers";
 import type { Edge } from "../../api/path-reports";
-import { useSignalTitles } from "../../api/signal-titles";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import { choose, type Ranked } from "./choose";
 import { Details } from "./details";
 import { ArrowTable } from "./arrowtable";

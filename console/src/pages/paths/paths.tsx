@@ -4,8 +4,8 @@ import { go, Link, type PathsPlace, type PathView, type WorkspaceRoute } from ".
 import { Button, buttonClass, Choice, Empty, Explanation, Notice, Page, Panel, Shown, Waiting } from "../../components";
 import { many } from "../../words/numbers";
 import { date, micros, span } from "../../words/times";
-import { type Answered, usePathReports } from "../../api/paths";
-import { useSignalTitles } from "../../api/signal-titles";
+import { type Answered, usePathReports } from "../../api/analytics/paths";
+import { useSignalTitles } from "../../api/signals/signal-titles";
 import { type Log, rank } from "./choose";
 import { Conditions, PropertyRows } from "./conditions";
 import { CustomersView } from "./customers";

@@ -1,7 +1,7 @@
 // The paths behind a number on Home or in Analytics, as a list in Records.
 import { useMemo } from "react";
 import { go, Link, type PathsPlace, type WorkspaceRoute } from "../../address";
-import { usePathReports } from "../../api/paths";
+import { usePathReports } from "../../api/analytics/paths";
 import { buttonClass, Explanation, Page } from "../../components";
 import { ExportLink, RecordTabs } from "../../components/record-tabs";
 import { Conditions, PropertyRows } from "./conditions";

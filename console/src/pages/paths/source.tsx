@@ -2,8 +2,8 @@
 import { go, type PathsPlace, type WorkspaceRoute } from "../../address";
 import { Picker } from "../../components";
 import { Journeys } from "../../api/generated/sojourn/v1/journeys_pb";
-import { usePathDefinitions } from "../../api/paths";
-import { useRead } from "../../api/read";
+import { usePathDefinitions } from "../../api/analytics/paths";
+import { useRead } from "../../api/core/read";
 import { journeyTitle } from "../../words/states";
 
 /** Chooses what paths are made of: all signals, those of a path definition or of a journey, or the stages of a journey. */

@@ -1,6 +1,6 @@
 import { useMemo } from "react";
 import { conversionSteps, Journeys, type ReportResponse, Status, statusWord, useRead } from "../../api";
-import { useTitles } from "../../api/titles";
+import { useTitles } from "../../api/journeys/titles";
 import { type Ends, type Names, namesOf } from "./names";
 import type { ViewProps } from "./view";
 

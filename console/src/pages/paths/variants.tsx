@@ -4,7 +4,7 @@ import { Link } from "../../address";
 import { Button, type Column, Panel, Table } from "../../components";
 import { many, number } from "../../words/numbers";
 import { span } from "../../words/times";
-import { completeReport, unlimited } from "../../api/path-records";
+import { completeReport, unlimited } from "../../api/analytics/path-records";
 import type { Variant } from "../../api/path-reports";
 import { Behind } from "./behind";
 import { MakeJourney } from "./makejourney";

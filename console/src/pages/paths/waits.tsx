@@ -3,7 +3,7 @@ import { Link } from "../../address";
 import { type Column, Explanation, Panel, Picker, Shown, Table } from "../../components";
 import { number } from "../../words/numbers";
 import type { Reports, Wait } from "../../api/path-reports";
-import { usePathReports } from "../../api/paths";
+import { usePathReports } from "../../api/analytics/paths";
 import { Behind } from "./behind";
 import { portion, short } from "./names";
 import style from "./paths.module.css";

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { go } from "../../address";
 import { change, refreshAll, useRead } from "../../api";
-import { Access, type ServiceAccount } from "../../api/access";
+import { Access, type ServiceAccount } from "../../api/access/access";
 import {
   AsCommand,
   Button,

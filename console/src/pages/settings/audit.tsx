@@ -2,7 +2,7 @@
 import { type ComponentProps, type FormEvent, Fragment, useState } from "react";
 import { go } from "../../address";
 import { identifierOf, toApiError, useAnswer } from "../../api";
-import { type AuditQuery, type AuditRow, exportAudit, readAuditPage } from "../../api/audit";
+import { type AuditQuery, type AuditRow, exportAudit, readAuditPage } from "../../api/access/audit";
 import {
   AsCommand,
   Button,

@@ -2,8 +2,8 @@
 import { useState } from "react";
 import { defaultWorkspace } from "../../address";
 import { change, refreshAll } from "../../api";
-import { useSession } from "../../api/session";
-import { titleOf, useWorkspace, type Workspace, Workspaces } from "../../api/workspaces";
+import { useSession } from "../../api/access/session";
+import { titleOf, useWorkspace, type Workspace, Workspaces } from "../../api/workspaces/workspaces";
 import {
   Button,
   Check,

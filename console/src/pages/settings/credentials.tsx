@@ -1,6 +1,6 @@
 // The fields for the credentials of an endpoint or integration.
 import type { EndpointCredential } from "../../api";
-import type { SavingSecrets, SecretFields } from "../../api/secrets";
+import type { SavingSecrets, SecretFields } from "../../api/integrations/secrets";
 import { draftOf, type SecretDraft, SecretField } from "../../components/secret-field";
 
 /** By credential name. */

@@ -1,15 +1,15 @@
 // The retention periods for inactive customers and for history, and the restriction of downloads.
 import { type ComponentType, type ReactNode, useState } from "react";
 import { change, refreshAll, useRead } from "../../api";
-import { useCan } from "../../api/can";
-import { Downloads } from "../../api/downloads";
+import { useCan } from "../../api/access/can";
+import { Downloads } from "../../api/customers/downloads";
 import {
   type InactiveCustomer,
   previewRetention,
   Retention,
   type RetentionPolicy,
   type RetentionPreview,
-} from "../../api/retention";
+} from "../../api/customers/retention";
 import {
   AsCommand,
   Button,

@@ -1,7 +1,7 @@
 // Previews or makes one call of an endpoint, and shows its request and response.
 import { useEffect, useRef, useState } from "react";
 import { change, type EndpointOperation } from "../../api";
-import { Endpoints, TrialOutcome, type TryEndpointResponse } from "../../api/endpoint-trials";
+import { Endpoints, TrialOutcome, type TryEndpointResponse } from "../../api/integrations/endpoint-trials";
 import { Button, Dialog, ErrorBox, Notice, Quiet, SelectField, TextArea, TextField, useWrite } from "../../components";
 import dialog from "../../components/dialog.module.css";
 import { bind } from "../../components/submit";

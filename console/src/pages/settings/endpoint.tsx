@@ -2,7 +2,7 @@
 import { type ComponentProps, useState } from "react";
 import { Decision, TextArea, TextField, useWho } from "../../components";
 import { change, type Endpoint, Journeys, refreshAll } from "../../api";
-import { useSecretFields } from "../../api/secrets";
+import { useSecretFields } from "../../api/integrations/secrets";
 import { draftOf, hasSecret, SecretField } from "../../components/secret-field";
 import { CredentialFields, draftFor, draftsOf, locateCredentials } from "./credentials";
 import { credentialsOf } from "./endpoint-credentials";

@@ -1,8 +1,8 @@
 // Erases the customers in a file of identifiers: a dry run first, then a result for each row.
 import { useEffect, useRef, useState } from "react";
 import { change, refreshAll } from "../../api";
-import { RecordScope } from "../../api/privacy";
-import { eraseRow, ErasureLists, type ErasureRow, RowOutcome } from "../../api/retention";
+import { RecordScope } from "../../api/customers/privacy";
+import { eraseRow, ErasureLists, type ErasureRow, RowOutcome } from "../../api/customers/retention";
 import {
   Button,
   Check,

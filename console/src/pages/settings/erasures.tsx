@@ -2,8 +2,8 @@
 import { Fragment, useState } from "react";
 import { go } from "../../address";
 import { change, refreshAll, useRead } from "../../api";
-import { identifierOf } from "../../api/customers";
-import { type Erasure, ErasureState, Privacy } from "../../api/privacy";
+import { identifierOf } from "../../api/customers/customers";
+import { type Erasure, ErasureState, Privacy } from "../../api/customers/privacy";
 import {
   AsCommand,
   Button,

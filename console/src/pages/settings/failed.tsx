@@ -18,7 +18,7 @@ import {
 import { many, number } from "../../words/numbers";
 
 import { change, type Execution, Executions, type FailedInfo, listExecutions, refreshAll, useAnswer } from "../../api";
-import { type Titles, useTitles } from "../../api/titles";
+import { type Titles, useTitles } from "../../api/journeys/titles";
 import style from "./settings.module.css";
 
 interface Row {

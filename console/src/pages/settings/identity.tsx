@@ -21,8 +21,8 @@ import {
 import { many } from "../../words/numbers";
 import { sentence } from "../../words/states";
 import { change, type IdentityConflict, identifierOf, refreshAll } from "../../api";
-import { identifierText, type IdentitySettings, Linking, useConflicts, useIdentity } from "../../api/linking";
-import { useCan } from "../../api/can";
+import { identifierText, type IdentitySettings, Linking, useConflicts, useIdentity } from "../../api/customers/linking";
+import { useCan } from "../../api/access/can";
 import style from "./settings.module.css";
 
 interface EditProps {

@@ -1,9 +1,9 @@
 // The dialogs that connect, update and remove an integration.
 import { useState } from "react";
 import { change, refreshAll } from "../../api";
-import { type Integration, IntegrationParts, Integrations, type Preset } from "../../api/integrations";
+import { type Integration, IntegrationParts, Integrations, type Preset } from "../../api/integrations/integrations";
 import { Check, Decision, Quiet, TextArea, TextField, useWho } from "../../components";
-import { useSecretFields } from "../../api/secrets";
+import { useSecretFields } from "../../api/integrations/secrets";
 import { hasSecret } from "../../components/secret-field";
 import { CredentialFields, draftFor, draftsOf, labelOf, locateCredentials } from "./credentials";
 import style from "./settings.module.css";

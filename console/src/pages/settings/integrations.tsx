@@ -2,10 +2,10 @@
 import { useState } from "react";
 import { go, Link, type WorkspaceRoute } from "../../address";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
-import { useCan } from "../../api/can";
-import { type Hook, Hooks } from "../../api/hooks";
-import { type Integration, Integrations, type Preset, type PresetSignal } from "../../api/integrations";
-import { type Secret, useSecrets } from "../../api/secrets";
+import { useCan } from "../../api/access/can";
+import { type Hook, Hooks } from "../../api/integrations/hooks";
+import { type Integration, Integrations, type Preset, type PresetSignal } from "../../api/integrations/integrations";
+import { type Secret, useSecrets } from "../../api/integrations/secrets";
 import {
   AsCommand,
   Button,

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { change, refreshAll, useRead } from "../../api";
 import { Logins, type LoginPolicy as Policy } from "../../api/generated/sojourn/v1/logins_pb";
-import { useSession } from "../../api/session";
+import { useSession } from "../../api/access/session";
 import { Button, Check, Decision, Panel, SelectField, Shown } from "../../components";
 import { bind } from "../../components/submit";
 import { span } from "../../words/times";

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { change, refreshAll, useRead } from "../../api";
 import { Members } from "../../api/generated/sojourn/v1/members_pb";
-import { type Offboarding, type OffboardingItem, People, type Person, workspaceTitle } from "../../api/people";
+import { type Offboarding, type OffboardingItem, People, type Person, workspaceTitle } from "../../api/access/people";
 import { Check, Decision, ErrorBox, Notice, SelectField, Shown, Time } from "../../components";
 import { bind } from "../../components/submit";
 import { Failed, refusal } from "../../words/api-error";

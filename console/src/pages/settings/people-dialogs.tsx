@@ -2,8 +2,8 @@
 import { useState } from "react";
 import { change, refreshAll, useRead } from "../../api";
 import { Access } from "../../api/generated/sojourn/v1/access_pb";
-import { type InviteResponse, isForPeople, People, type Person, profileTitle } from "../../api/people";
-import { useSession } from "../../api/session";
+import { type InviteResponse, isForPeople, People, type Person, profileTitle } from "../../api/access/people";
+import { useSession } from "../../api/access/session";
 import { Button, Command, Decision, Dialog, Notice, SelectField, TextField } from "../../components";
 import dialog from "../../components/dialog.module.css";
 import { bind } from "../../components/submit";

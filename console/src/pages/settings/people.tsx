@@ -1,8 +1,8 @@
 // The people who have access to a workspace.
 import { createElement, useState } from "react";
 import { useRead } from "../../api";
-import { People, type Person, profileTitle } from "../../api/people";
-import { useSession } from "../../api/session";
+import { People, type Person, profileTitle } from "../../api/access/people";
+import { useSession } from "../../api/access/session";
 import {
   AsCommand,
   Button,

@@ -1,8 +1,8 @@
 // The user's name, time zone and formats, and this browser's appearance.
 import { useState } from "react";
 import { change } from "../../api";
-import { People } from "../../api/people";
-import { refreshSession, useSession } from "../../api/session";
+import { People } from "../../api/access/people";
+import { refreshSession, useSession } from "../../api/access/session";
 import { Button, Choice, ErrorBox, Notice, Panel, Quiet, SelectField, TextField, useWrite } from "../../components";
 import { bind } from "../../components/submit";
 import { type Density, density, setDensity, setTheme, type Theme, theme } from "../../look/theme";

@@ -1,8 +1,8 @@
 // Permission profiles: the built-in ones, and custom sets of permissions.
 import { useState } from "react";
 import { change, refreshAll, useRead } from "../../api";
-import { Access, type PermissionInfo, type Profile } from "../../api/access";
-import { useSession } from "../../api/session";
+import { Access, type PermissionInfo, type Profile } from "../../api/access/access";
+import { useSession } from "../../api/access/session";
 import {
   AsCommand,
   Button,
@@ -18,7 +18,7 @@ import {
 } from "../../components";
 import { myName } from "../../words/me";
 import { many } from "../../words/numbers";
-import { profileTitle } from "../../api/people";
+import { profileTitle } from "../../api/access/people";
 import style from "./access.module.css";
 import { useScope } from "./scope";
 import type { SectionProps } from "./sections";

@@ -1,9 +1,9 @@
 // OpenID Connect providers, and the rules that turn their groups into profiles.
 import { useState } from "react";
 import { change, refreshAll, useRead } from "../../api";
-import { startLoginTest } from "../../api/login-tests";
-import { type LoginProvider, People, profileTitle } from "../../api/people";
-import { useSession } from "../../api/session";
+import { startLoginTest } from "../../api/access/login-tests";
+import { type LoginProvider, People, profileTitle } from "../../api/access/people";
+import { useSession } from "../../api/access/session";
 import {
   AsCommand,
   Button,
@@ -21,7 +21,7 @@ import {
   TextField,
   useWrite,
 } from "../../components";
-import { useSecretFields } from "../../api/secrets";
+import { useSecretFields } from "../../api/integrations/secrets";
 import { draftOf, SecretField } from "../../components/secret-field";
 import { bind } from "../../components/submit";
 import { number } from "../../words/numbers";

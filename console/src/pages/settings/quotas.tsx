@@ -1,8 +1,8 @@
 // The workspace's quotas, and how much of each is used.
 import { useState } from "react";
 import { change, refreshAll } from "../../api";
-import { useSession } from "../../api/session";
-import { QUOTAS, type QuotaUsage, useWorkspace, Workspaces } from "../../api/workspaces";
+import { useSession } from "../../api/access/session";
+import { QUOTAS, type QuotaUsage, useWorkspace, Workspaces } from "../../api/workspaces/workspaces";
 import { Button, Decision, Panel, Quiet, Shown, TextField } from "../../components";
 import { bind } from "../../components/submit";
 import { myName } from "../../words/me";

@@ -1,9 +1,9 @@
 // The senders and destinations that the workspace may use.
 import { useState } from "react";
 import { change, refreshAll } from "../../api";
-import { Restrictions } from "../../api/restrictions";
-import { useSession } from "../../api/session";
-import { useWorkspace } from "../../api/workspaces";
+import { Restrictions } from "../../api/workspaces/restrictions";
+import { useSession } from "../../api/access/session";
+import { useWorkspace } from "../../api/workspaces/workspaces";
 import {
   announce,
   AsCommand,

@@ -1,6 +1,6 @@
 // Lets people with a grant on `*` switch a section between this workspace and the whole cluster.
 import { go } from "../../address";
-import { useSession } from "../../api/session";
+import { useSession } from "../../api/access/session";
 import { Choice } from "../../components";
 import type { SectionProps } from "./sections";
 

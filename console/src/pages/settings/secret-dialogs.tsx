@@ -1,7 +1,7 @@
 // The dialogs that set and remove a stored secret.
 import { useState } from "react";
 import { refreshAll } from "../../api";
-import type { Secret, SecretStore } from "../../api/secrets";
+import type { Secret, SecretStore } from "../../api/integrations/secrets";
 import { Decision, Notice, TextField, useWho } from "../../components";
 import { SecretInput } from "../../components/secret-field";
 import { bind } from "../../components/submit";

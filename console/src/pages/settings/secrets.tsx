@@ -1,6 +1,6 @@
 // The stored secrets of the workspace, or of the cluster's login providers.
 import { useState } from "react";
-import { type Secret, useSecrets } from "../../api/secrets";
+import { type Secret, useSecrets } from "../../api/integrations/secrets";
 import { AsCommand, Button, type Column, Empty, Notice, Panel, Quiet, Shown, Table, Tag, Time } from "../../components";
 import { useScope } from "./scope";
 import { RemoveSecret, SetSecret, usersOf } from "./secret-dialogs";

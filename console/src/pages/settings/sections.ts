@@ -1,7 +1,7 @@
 // The sections of Settings, in the order of its navigation.
 import { type ComponentType, lazy } from "react";
 import type { SettingsPart, WorkspaceRoute } from "../../address";
-import type { Session } from "../../api/session";
+import type { Session } from "../../api/access/session";
 
 export interface SectionProps {
   place: Extract<WorkspaceRoute, { page: "settings" }>;

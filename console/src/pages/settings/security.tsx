@@ -1,8 +1,8 @@
 // The user's password, one-time codes and sessions.
 import { useState } from "react";
 import { change, refreshAll, useRead } from "../../api";
-import { type LoginSession, People } from "../../api/people";
-import { useSession } from "../../api/session";
+import { type LoginSession, People } from "../../api/access/people";
+import { useSession } from "../../api/access/session";
 import {
   Button,
   type Column,

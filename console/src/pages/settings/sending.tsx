@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { Link } from "../../address";
 import { change, refreshAll, useRead } from "../../api";
-import { EmailSetup, type EmailSetupStatus, Secrets, Source } from "../../api/email-setup";
+import { EmailSetup, type EmailSetupStatus, Secrets, Source } from "../../api/messaging/email-setup";
 import {
   Button,
   Check,

@@ -1,6 +1,6 @@
 import { Suspense } from "react";
 import { go, Link } from "../../address";
-import { useSession } from "../../api/session";
+import { useSession } from "../../api/access/session";
 import { Empty, Page, Panel, Picker, Waiting } from "../../components";
 import { GROUPS, isAvailable, type SectionProps, SECTIONS } from "./sections";
 import style from "./settings.module.css";

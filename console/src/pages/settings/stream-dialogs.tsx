@@ -1,7 +1,7 @@
 // The dialogs that create and change an event stream.
 import { useState } from "react";
 import { change, Journeys, refreshAll, useRead } from "../../api";
-import { type EventStream, EventStreams } from "../../api/event-streams";
+import { type EventStream, EventStreams } from "../../api/integrations/event-streams";
 import { Check, Decision, Notice, SelectField, TextField, useWho } from "../../components";
 import { bind } from "../../components/submit";
 import { localTime, micros, parseLocalTime, zoneName } from "../../words/times";

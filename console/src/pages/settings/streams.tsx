@@ -1,7 +1,7 @@
 // Event streams, with their lag and their problems.
 import { useState } from "react";
 import { useRead } from "../../api";
-import { type EventStreamInfo, EventStreams, EventStreamState } from "../../api/event-streams";
+import { type EventStreamInfo, EventStreams, EventStreamState } from "../../api/integrations/event-streams";
 import { AsCommand, Button, type Column, Empty, Notice, Panel, Quiet, Shown, Table, Tag } from "../../components";
 import { list, many, number } from "../../words/numbers";
 import { moment, span } from "../../words/times";

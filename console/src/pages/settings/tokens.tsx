@@ -1,7 +1,7 @@
 // The tokens of a connected application. A token's secret is shown once, when it is created.
 import { useState } from "react";
 import { change, refreshAll, useRead } from "../../api";
-import { Access, type ApiToken, type ServiceAccount } from "../../api/access";
+import { Access, type ApiToken, type ServiceAccount } from "../../api/access/access";
 import {
   Button,
   Check,

@@ -27,9 +27,9 @@ import {
   type SignalField,
   type SignalType,
   useCatalogue,
-} from "../../api/catalogue";
-import { useSignalTitles } from "../../api/signal-titles";
-import { useTitles } from "../../api/titles";
+} from "../../api/signals/catalogue";
+import { useSignalTitles } from "../../api/signals/signal-titles";
+import { useTitles } from "../../api/journeys/titles";
 import { Send } from "./send";
 import style from "./signals.module.css";
 import { SignalTabs } from "./tabs";

@@ -6,8 +6,8 @@ import { newId } from "../../words/ids";
 
 import { Failed, fieldErrors } from "../../words/api-error";
 import { change, type Fate, identifierOf, jsonObjectError, type Receipt, refreshAll, Signals } from "../../api";
-import { useTitles } from "../../api/titles";
-import { useCan } from "../../api/can";
+import { useTitles } from "../../api/journeys/titles";
+import { useCan } from "../../api/access/can";
 import style from "./signals.module.css";
 
 export function fateWords(fate: Fate | undefined, titleOf: (stage: string) => string): string {

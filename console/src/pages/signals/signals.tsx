@@ -30,9 +30,9 @@ import {
   useAnswer,
   useRead,
 } from "../../api";
-import { useJourneys } from "../../api/journey";
-import { useSignalTitles } from "../../api/signal-titles";
-import { useTitles } from "../../api/titles";
+import { useJourneys } from "../../api/journeys/journey";
+import { useSignalTitles } from "../../api/signals/signal-titles";
+import { useTitles } from "../../api/journeys/titles";
 import { Send } from "./send";
 import style from "./signals.module.css";
 import { SignalTabs } from "./tabs";

@@ -4,7 +4,13 @@ import { Decision, SelectField, TextArea, TextField, useWho } from "../../compon
 import { list, many, number } from "../../words/numbers";
 import { Failed, refusal } from "../../words/api-error";
 import { change, refreshAll, useRead } from "../../api";
-import { describeEntry, reasons, type Suppression, SuppressionReason, Suppressions } from "../../api/suppressions";
+import {
+  describeEntry,
+  reasons,
+  type Suppression,
+  SuppressionReason,
+  Suppressions,
+} from "../../api/messaging/suppressions";
 
 export interface DialogProps {
   workspace: string;

@@ -6,7 +6,7 @@ import { bytes, many, number } from "../../words/numbers";
 import { sentence } from "../../words/states";
 import { Failed, refusal } from "../../words/api-error";
 import { change, refreshAll } from "../../api";
-import { type ImportSuppressionsResponse, SuppressionReason, Suppressions } from "../../api/suppressions";
+import { type ImportSuppressionsResponse, SuppressionReason, Suppressions } from "../../api/messaging/suppressions";
 import { type DialogProps, ReasonField } from "./edit";
 import style from "./suppressions.module.css";
 

@@ -17,7 +17,7 @@ import {
   usePager,
   useWrite,
 } from "../../components";
-import { startDownload } from "../../api/start-download";
+import { startDownload } from "../../api/customers/start-download";
 import { asTextFormula, csvOf, save } from "../../components/csv";
 import { many } from "../../words/numbers";
 import { toDate } from "../../words/times";
@@ -29,7 +29,7 @@ import {
   type Suppression,
   type SuppressionReason,
   Suppressions,
-} from "../../api/suppressions";
+} from "../../api/messaging/suppressions";
 import { AddAddresses, RemoveEntry } from "./edit";
 import { ImportFile } from "./import";
 import style from "./suppressions.module.css";

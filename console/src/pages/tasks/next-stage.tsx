@@ -1,7 +1,7 @@
 // Says where completing a task takes the customer. The server works it out with the journey's own rules.
 import { titleOf } from "../../words/states";
 import { Status, useRead } from "../../api";
-import { type Completion, type Task, Tasks } from "../../api/tasks";
+import { type Completion, type Task, Tasks } from "../../api/executions/tasks";
 
 interface Props {
   workspace: string;

@@ -1,6 +1,6 @@
 // Flags open tasks whose customer has moved on, or whose result a newer action has replaced.
 import { Tag } from "../../components";
-import type { Task } from "../../api/tasks";
+import type { Task } from "../../api/executions/tasks";
 
 export function StaleTag({ task: { staleReason, outdated } }: { task: Task }) {
   if (staleReason === "" && !outdated) return null;

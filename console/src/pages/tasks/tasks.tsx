@@ -25,7 +25,7 @@ import { many } from "../../words/numbers";
 import { quoted } from "../../words/shell";
 import { titleOf } from "../../words/states";
 import { refreshAll, useRead } from "../../api";
-import { claimTask, type Task, Tasks } from "../../api/tasks";
+import { claimTask, type Task, Tasks } from "../../api/executions/tasks";
 import { Complete, isOverdue, Take, titleOfTask } from "./settle";
 import { StaleTag } from "./stale";
 import style from "./tasks.module.css";

@@ -6,8 +6,8 @@ import { Time } from "../../components";
 import { showEmail } from "../../components/email/inert";
 import { broadcastOf, journeyTitle, titleOf } from "../../words/states";
 import { call, useAnswer, useRead } from "../../api";
-import { Audiences } from "../../api/audiences";
-import { type Template, Templates } from "../../api/templates";
+import { Audiences } from "../../api/audiences/audiences";
+import { type Template, Templates } from "../../api/messaging/templates";
 import style from "./card.module.css";
 import { languageName, templateTitle, variantsOf } from "./language";
 

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { go } from "../../address";
 import { call, change, refreshAll } from "../../api";
-import { Templates } from "../../api/templates";
+import { Templates } from "../../api/messaging/templates";
 import { Decision, TextField, useWho } from "../../components";
 import { slug } from "../../document/ids";
 import { Failed, refusal } from "../../words/api-error";

@@ -5,7 +5,7 @@ import { SelectField, TextField } from "../../components";
 import { type FieldGroup, FieldPicker } from "../../components/field-picker";
 import { titleOf } from "../../words/states";
 import { useRead } from "../../api";
-import { Part, Templates } from "../../api/templates";
+import { Part, Templates } from "../../api/messaging/templates";
 import { DEFAULT_COLOUR, type Parts, isDocument, joinLayout, splitLayout } from "./draft";
 import { MarkdownField } from "./markdown-field";
 import style from "./templates.module.css";

@@ -3,7 +3,7 @@ import { useId, useState } from "react";
 import { go } from "../../address";
 import { Button, Choice, Dialog, TextField } from "../../components";
 import { useRead } from "../../api";
-import { type Template, Templates } from "../../api/templates";
+import { type Template, Templates } from "../../api/messaging/templates";
 import { draftNames, loadDraft, partsOf, storeDraft } from "./draft";
 import { commonLanguages, languageName, splitName, tagOf, translateFooter } from "./language";
 import style from "./templates.module.css";

@@ -1,5 +1,5 @@
 // Language variants: `welcome.de` is the German variant of `welcome`.
-import type { Template } from "../../api/templates";
+import type { Template } from "../../api/messaging/templates";
 import { titleOf } from "../../words/states";
 
 /** The name of the default, and the variant's language, which is empty for the default itself. */

@@ -20,7 +20,7 @@ import {
 } from "../../components";
 import { many } from "../../words/numbers";
 import { useRead } from "../../api";
-import { type Template, Templates } from "../../api/templates";
+import { type Template, Templates } from "../../api/messaging/templates";
 import { Gallery } from "./card";
 import { isLayout, loadDraft, storeDraft } from "./draft";
 import { splitName, templateTitle } from "./language";

@@ -1,8 +1,8 @@
 // Uploads a picture, or chooses one of the workspace's.
 import { useState } from "react";
 import { call, change, refreshAll, useRead } from "../../api";
-import { useCan } from "../../api/can";
-import { Pictures } from "../../api/pictures";
+import { useCan } from "../../api/access/can";
+import { Pictures } from "../../api/messaging/pictures";
 import { Button, ErrorBox, Notice, TextField, useWrite } from "../../components";
 import { slug } from "../../document/ids";
 import { Failed, fieldErrors, refusal } from "../../words/api-error";

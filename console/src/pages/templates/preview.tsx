@@ -24,7 +24,11 @@ import {
   useFound,
   useSettled,
 } from "../../api";
-import { type PreviewTemplateRequestSchema, type SendTestEmailResponse, Templates } from "../../api/templates";
+import {
+  type PreviewTemplateRequestSchema,
+  type SendTestEmailResponse,
+  Templates,
+} from "../../api/messaging/templates";
 import { withBodyLine } from "./draft";
 import { splitName } from "./language";
 import style from "./templates.module.css";

@@ -1,8 +1,8 @@
 // The first text of a new template or layout, from the workspace's attributes and company details.
 import { call } from "../../api";
-import { SignalCatalogue } from "../../api/catalogue";
-import { type Template, Templates } from "../../api/templates";
-import { Workspaces } from "../../api/workspaces";
+import { SignalCatalogue } from "../../api/signals/catalogue";
+import { type Template, Templates } from "../../api/messaging/templates";
+import { Workspaces } from "../../api/workspaces/workspaces";
 import { FIRST_NAME, FULL_NAME } from "../../words/person";
 import { DEFAULT_COLOUR, type Draft, joinLayout } from "./draft";
 

@@ -22,8 +22,8 @@ import {
 import { sentence, titleOf } from "../../words/states";
 import { Failed, fieldErrors, refusal } from "../../words/api-error";
 import { change, keyOf, queries, refreshAll, useAnswer, useRead } from "../../api";
-import { Part, type Template, Templates } from "../../api/templates";
-import { useCan } from "../../api/can";
+import { Part, type Template, Templates } from "../../api/messaging/templates";
+import { useCan } from "../../api/access/can";
 import { UsedBy, useSenders } from "./card";
 import { type Parts, isLayout, loadDraft, partsOf, textOf, storeDraft, useDraft, withBodyLine } from "./draft";
 import { Duplicate } from "./duplicate";

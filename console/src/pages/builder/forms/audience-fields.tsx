@@ -2,9 +2,9 @@
 import type { ReactNode } from "react";
 import { Link, useRoute } from "../../../address";
 import { Customers, useRead } from "../../../api";
-import { useAudienceOptions, useAudiences } from "../../../api/audience-list";
-import { useCatalogue } from "../../../api/catalogue";
-import { fieldTypes } from "../../../api/field-types";
+import { useAudienceOptions, useAudiences } from "../../../api/audiences/audience-list";
+import { useCatalogue } from "../../../api/signals/catalogue";
+import { fieldTypes } from "../../../api/signals/field-types";
 import { Button } from "../../../components";
 import { ConditionRows, type RowsProps } from "../../../components/conditions/rows";
 import { type Path, type Value, textOf, textsOf, valueAt } from "../../../document";

@@ -7,10 +7,10 @@ import { Failed } from "../../../words/api-error";
 import { myName } from "../../../words/me";
 import { many } from "../../../words/numbers";
 import { call, change, keyOf, queries, toApiError } from "../../../api";
-import { Templates } from "../../../api/templates";
+import { Templates } from "../../../api/messaging/templates";
 import type { Edit } from "../edits";
 import { BLANK_TITLE } from "../gestures";
-import { useCan } from "../../../api/can";
+import { useCan } from "../../../api/access/can";
 import style from "./starters.module.css";
 import { type Starter, starters, withoutLiquid } from "./starters";
 

@@ -1,7 +1,7 @@
 // Adds a report from Explore to a dashboard.
 import { useState } from "react";
 import { go, type PathsPlace } from "../../../address";
-import { useDashboards } from "../../../api/dashboards";
+import { useDashboards } from "../../../api/analytics/dashboards";
 import { Decision, SelectField, TextField } from "../../../components";
 import { bind } from "../../../components/submit";
 import { save } from "./edits";

@@ -1,6 +1,6 @@
 // Draws a computed card as its type asks, or as a table.
 import { Link } from "../../../address";
-import { CardHeadingKind, CardUnit, type RunDashboardResponse } from "../../../api/dashboards";
+import { CardHeadingKind, CardUnit, type RunDashboardResponse } from "../../../api/analytics/dashboards";
 import { Explanation, Notice, Quiet, termLines } from "../../../components";
 import { colourOf, Legend, type Series } from "../../../components/chart/axes";
 import { Bars } from "../../../components/chart/bars";

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { type Card, CardCellSchema, CardResultSchema, CardUnit } from "../../../api/dashboards";
+import { type Card, CardCellSchema, CardResultSchema, CardUnit } from "../../../api/analytics/dashboards";
 import { finished, missing, stepOf } from "./cards";
 import { savedColumns } from "./cells";
 import { edited } from "./edits";

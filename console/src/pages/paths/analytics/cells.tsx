@@ -9,7 +9,7 @@ import {
   type CardResult,
   type CardRow,
   type DashboardFilter,
-} from "../../../api/dashboards";
+} from "../../../api/analytics/dashboards";
 import { type Column, Quiet, Table } from "../../../components";
 import { many, number } from "../../../words/numbers";
 import { hourLabel, periodName, withDates } from "../../../words/times";

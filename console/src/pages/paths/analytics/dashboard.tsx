@@ -1,7 +1,7 @@
 // A dashboard, with its period, its cards and the controls that edit it.
 import { useEffect, useState } from "react";
 import { go, type WorkspaceRoute } from "../../../address";
-import { type Card, type Dashboard, definitionOf, mostCards, useDashboards } from "../../../api/dashboards";
+import { type Card, type Dashboard, definitionOf, mostCards, useDashboards } from "../../../api/analytics/dashboards";
 import {
   Button,
   Decision,

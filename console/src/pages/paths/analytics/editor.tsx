@@ -1,8 +1,8 @@
 // The dialog that adds or edits a card, with a live preview.
 import { useState } from "react";
 import { Journeys, useRead } from "../../../api";
-import { type Card, type Compare, type Term, useCards, type Where } from "../../../api/dashboards";
-import { usePathDefinitions } from "../../../api/paths";
+import { type Card, type Compare, type Term, useCards, type Where } from "../../../api/analytics/dashboards";
+import { usePathDefinitions } from "../../../api/analytics/paths";
 import { Check, Chip, Choice, Decision, Panel, SelectField, Shown, TextField } from "../../../components";
 import { list } from "../../../words/numbers";
 import { journeyTitle } from "../../../words/states";

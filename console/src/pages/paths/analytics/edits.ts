@@ -1,7 +1,7 @@
 // Edits a dashboard's file. Comments and the parts that don't change are kept.
 import { isSeq, parseDocument } from "yaml";
-import { change } from "../../../api/client";
-import { type Card, type Dashboard, Dashboards, refreshDashboards } from "../../../api/dashboards";
+import { change } from "../../../api/core/client";
+import { type Card, type Dashboard, Dashboards, refreshDashboards } from "../../../api/analytics/dashboards";
 import { Failed, refusal } from "../../../words/api-error";
 import { myName } from "../../../words/me";
 

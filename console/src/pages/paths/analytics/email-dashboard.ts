@@ -1,5 +1,5 @@
 // The ready-made dashboard on email performance.
-import type { Card, Definition } from "../../../api/dashboards";
+import type { Card, Definition } from "../../../api/analytics/dashboards";
 
 /** Counts the emails that were sent in the period, or those of them that have this field set. */
 const sent = (title: string, field?: string): Card => ({

@@ -1,6 +1,6 @@
 // The dialog that emails a dashboard now or on a schedule.
 import { useState } from "react";
-import { change } from "../../../api/client";
+import { change } from "../../../api/core/client";
 import {
   type Dashboard,
   type DashboardDelivery,
@@ -8,7 +8,7 @@ import {
   type DashboardSchedule,
   refreshDashboards,
   type Selection,
-} from "../../../api/dashboards";
+} from "../../../api/analytics/dashboards";
 import {
   Button,
   Choice,

@@ -1,7 +1,7 @@
 // The inputs of the card editor that choose among a workspace's activities and properties.
 import type { ReactNode } from "react";
-import type { Card } from "../../../api/dashboards";
-import { usePathReports } from "../../../api/paths";
+import type { Card } from "../../../api/analytics/dashboards";
+import { usePathReports } from "../../../api/analytics/paths";
 import { Chip, type PickerOption, SelectField } from "../../../components";
 import type { Names } from "../names";
 import { useNames } from "../use-names";

@@ -1,6 +1,6 @@
 // A dashboard's filters: the menus above its cards, and their settings.
 import { useState } from "react";
-import { type DashboardFilter, type Filter, mostFilters, type Selection } from "../../../api/dashboards";
+import { type DashboardFilter, type Filter, mostFilters, type Selection } from "../../../api/analytics/dashboards";
 import { Button, IconButton, Menu, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import { PropertySelect, Typed } from "./choosers";

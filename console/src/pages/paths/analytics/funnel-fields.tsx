@@ -1,6 +1,6 @@
 // The part of the card editor for funnels and time to convert.
 import { useState } from "react";
-import type { Card, Step } from "../../../api/dashboards";
+import type { Card, Step } from "../../../api/analytics/dashboards";
 import { Button, IconButton, SelectField } from "../../../components";
 import { moved } from "../funnel";
 import style from "./analytics.module.css";

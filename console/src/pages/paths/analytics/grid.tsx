@@ -1,6 +1,13 @@
 // Lays out cards, which are computed together.
 import { type ReactNode, useState } from "react";
-import { type Card, type Compare, type Filter, type Selection, useCards, type Where } from "../../../api/dashboards";
+import {
+  type Card,
+  type Compare,
+  type Filter,
+  type Selection,
+  useCards,
+  type Where,
+} from "../../../api/analytics/dashboards";
 import { Button, Panel, Shown, ErrorBox } from "../../../components";
 import style from "./analytics.module.css";
 import { CardView, isDrawn, Omissions, ZoneNote } from "./card-view";

@@ -1,6 +1,6 @@
 // The part of the card editor that says what a card measures: one metric, or a formula with its terms.
 import { useState } from "react";
-import { type Card, type Metric, mostTerms, type Term } from "../../../api/dashboards";
+import { type Card, type Metric, mostTerms, type Term } from "../../../api/analytics/dashboards";
 import { Button, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import { isMeasured, measureOf, metricsOf } from "./cards";

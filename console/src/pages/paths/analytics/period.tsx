@@ -1,5 +1,5 @@
 // Chooses a period, what it is compared with, and a time zone.
-import type { Compare } from "../../../api/dashboards";
+import type { Compare } from "../../../api/analytics/dashboards";
 import { Picker, type PickerOption, SelectField, TextField } from "../../../components";
 import { dayKey, now } from "../../../words/times";
 import { periods } from "./cards";

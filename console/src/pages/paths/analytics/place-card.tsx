@@ -1,6 +1,6 @@
 // The card that an address in Path Finder describes, and the button that adds it to a dashboard.
 import { lazy, Suspense, useState } from "react";
-import { type Card, useCards } from "../../../api/dashboards";
+import { type Card, useCards } from "../../../api/analytics/dashboards";
 import { Button, Notice, Panel, Shown } from "../../../components";
 import { list } from "../../../words/numbers";
 import type { ViewProps } from "../view";

@@ -1,7 +1,7 @@
 // Converts between cards and the addresses of Path Finder and Records.
 import { conditionOf, conditionsOf, type PathFigure, type PathsPlace, type Route } from "../../../address";
 import { whereOf } from "../../../address/conditions";
-import type { Card, CardRecords, Metric } from "../../../api/dashboards";
+import type { Card, CardRecords, Metric } from "../../../api/analytics/dashboards";
 import { dayKey, micros, parseDay } from "../../../words/times";
 import { finished, hasEmails, isTime } from "./cards";
 

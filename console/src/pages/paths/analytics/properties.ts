@@ -1,9 +1,9 @@
 // The properties that cards can group, filter and sum by, such as `event.amount`.
 import { Journeys, useRead } from "../../../api";
-import { fieldExpression, type SignalField, useCatalogue } from "../../../api/catalogue";
-import type { Card } from "../../../api/dashboards";
-import { useJourneys } from "../../../api/journey";
-import { usePathDefinitions } from "../../../api/paths";
+import { fieldExpression, type SignalField, useCatalogue } from "../../../api/signals/catalogue";
+import type { Card } from "../../../api/analytics/dashboards";
+import { useJourneys } from "../../../api/journeys/journey";
+import { usePathDefinitions } from "../../../api/analytics/paths";
 import { freeId, slug } from "../../../document/ids";
 import { journeyTitle } from "../../../words/states";
 import { hasEmails, isProperty } from "./cards";

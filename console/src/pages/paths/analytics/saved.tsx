@@ -1,6 +1,6 @@
 // The reports and funnels that were saved as views, side by side.
 import { go, Link, type WorkspaceRoute } from "../../../address";
-import { usePathReports } from "../../../api/paths";
+import { usePathReports } from "../../../api/analytics/paths";
 import { buttonClass, Empty, Page, Panel, Shown } from "../../../components";
 import { rank } from "../choose";
 import { Begun } from "../conditions";

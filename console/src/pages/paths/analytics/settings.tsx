@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { go } from "../../../address";
 import { isUnfinished } from "../../../address/conditions";
-import { change } from "../../../api/client";
+import { change } from "../../../api/core/client";
 import {
   type Compare,
   type Dashboard,
@@ -11,7 +11,7 @@ import {
   definitionOf,
   refreshDashboards,
   useDashboards,
-} from "../../../api/dashboards";
+} from "../../../api/analytics/dashboards";
 import { Button, Decision, ErrorBox, SelectField, TextField, useWrite } from "../../../components";
 import { bind } from "../../../components/submit";
 import { freeId, slug } from "../../../document/ids";

@@ -1,7 +1,7 @@
 // The pages of Analytics: each dashboard, the saved reports, and Explore.
 import { Link, type PathsPlace, type Route, type WorkspaceRoute } from "../../../address";
-import { useDashboards } from "../../../api/dashboards";
-import { placeOf, useViewList } from "../../../api/views";
+import { useDashboards } from "../../../api/analytics/dashboards";
+import { placeOf, useViewList } from "../../../api/workspaces/views";
 import style from "./analytics.module.css";
 
 export interface Saved {

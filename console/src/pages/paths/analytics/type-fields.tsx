@@ -1,5 +1,5 @@
 // The part of the card editor that depends on the card's type.
-import type { Metric } from "../../../api/dashboards";
+import type { Metric } from "../../../api/analytics/dashboards";
 import { SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";
 import { calendarUnits, hasSteps, isTime, models, partsOf, stepOf, type StepParts } from "./cards";

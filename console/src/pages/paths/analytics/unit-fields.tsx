@@ -1,5 +1,5 @@
 // The part of the card editor that says how numbers are written.
-import type { Unit } from "../../../api/dashboards";
+import type { Unit } from "../../../api/analytics/dashboards";
 import { SelectField, TextField } from "../../../components";
 import { unitsOf } from "./cards";
 import { type FormProps, optionsOf } from "./fields";

@@ -3,7 +3,7 @@ import { useId, useMemo, useState } from "react";
 import { Link, useCan, type WorkspaceRoute } from "../../../address";
 import { call, change, refreshAll, useAnswer } from "../../../api";
 import { Paths } from "../../../api/generated/sojourn/v1/paths_pb";
-import { usePathDefinitions } from "../../../api/paths";
+import { usePathDefinitions } from "../../../api/analytics/paths";
 import {
   Button,
   buttonClass,

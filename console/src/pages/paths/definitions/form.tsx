@@ -1,6 +1,6 @@
 // The form for a path definition: its stages, touchpoints, goal, ends and variables.
 import { useId, useState } from "react";
-import { fieldExpression, useCatalogue } from "../../../api/catalogue";
+import { fieldExpression, useCatalogue } from "../../../api/signals/catalogue";
 import { Button, Check, Chip, IconButton, Panel, Quiet, SelectField, TextField } from "../../../components";
 import style from "./definitions.module.css";
 import * as model from "./model";

@@ -9,7 +9,7 @@ import {
   type PathDefinition,
   Paths,
 } from "../../../api/generated/sojourn/v1/paths_pb";
-import { usePathDefinitions, usePathReports } from "../../../api/paths";
+import { usePathDefinitions, usePathReports } from "../../../api/analytics/paths";
 import {
   AsCommand,
   Button,

@@ -1,7 +1,7 @@
 // Applies the definition being edited to the recorded signals.
 import { useEffect, useState } from "react";
 import type { Reports, Variant } from "../../../api/path-reports";
-import { usePathReports } from "../../../api/paths";
+import { usePathReports } from "../../../api/analytics/paths";
 import { type Column, Empty, Notice, Panel, Quiet, Shown, Table } from "../../../components";
 import { many, number } from "../../../words/numbers";
 import { namesOf, pathsOf, portion } from "../names";

@@ -1,6 +1,6 @@
 // The text being edited, saved as the definition's shared draft shortly after each change.
 import { useEffect, useState, useSyncExternalStore } from "react";
-import { change } from "../../../api/client";
+import { change } from "../../../api/core/client";
 import { type DefinitionDraft, Paths } from "../../../api/generated/sojourn/v1/paths_pb";
 import { type ApiError, Failed } from "../../../words/api-error";
 import { myName } from "../../../words/me";

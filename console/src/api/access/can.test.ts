@@ -1,0 +1,23 @@
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { reads } from "./can";
+
+test("each read needs the permission that the server's table gives it", () => {
+  const node = new URL("../../../../node/", import.meta.url);
+  const table = readdirSync(node)
+    .map((crate) => new URL(`${crate}/src/`, node))
+    .filter((source) => existsSync(source))
+    .flatMap((source) => readdirSync(source).map((feature) => new URL(`${feature}/register.rs`, source)))
+    .filter((file) => existsSync(file))
+    .map((file) => readFileSync(file, "utf8"))
+    .join("");
+  for (const [permission, names] of Object.entries(reads)) {
+    for (const name of names.split(" ")) {
+      const [service = "", method = ""] = name.split(".");
+      const blocks = table.matchAll(new RegExp(`=> ${service.toLowerCase()} \\{([^}]*)\\}`, "g"));
+      const rows = [...blocks].map((block) => block[1]).join("");
+      const rule = new RegExp(`^ +${method} => [^,]+, \\w+, (\\w+)`, "m").exec(rows)?.[1] ?? "";
+      expect(`${name} ${rule.replace(/(?<=.)(?=[A-Z])/, ".").toLowerCase()}`).toBe(`${name} ${permission}`);
+    }
+  }
+});

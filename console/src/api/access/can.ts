@@ -1,0 +1,41 @@
+// Which permission each read needs. A page often shows extras that its user may not see, such as counts beside a journey.
+// Those requests fail here instead of being sent, so they are not recorded as refused calls.
+import type { DescMethod } from "@bufbuild/protobuf";
+
+export { useCan } from "../../address/access";
+
+/** `can.test.ts` compares this with the server's table. */
+export const reads: Record<string, string> = {
+  "signals.read": "Hooks.List SignalCatalogue.ListTypes Signals.ListTitles Signals.ListUnmatched",
+  "signals.define": "Hooks.Get",
+  "executions.read":
+    "Audiences.ListMembers Audiences.Preview Audiences.PreviewBroadcast Audiences.Why " +
+    "Customers.Find Customers.Get Customers.List Executions.Count Executions.Get Executions.List Linking.ListConflicts " +
+    "Customers.ListMessages Executions.CountByWeek Suppressions.GetTopics Suppressions.List Tasks.List Templates.ListInbox",
+  "journeys.read":
+    "Audiences.List Audiences.ListBroadcasts Journeys.Get Journeys.GetDraft Journeys.List Journeys.ListDrafts Sending.Get Templates.List",
+  "reports.read": "Alerts.List Dashboards.List Experiments.Get Journeys.GetDailyCounts Journeys.Report Views.List",
+  "paths.read": "Paths.ListDefinitions",
+  "endpoints.read": "Integrations.List Journeys.ListEndpoints",
+  "cluster.read": "Cluster.GetStatus Sending.GetCluster",
+};
+
+const needs = new Map(
+  Object.entries(reads).flatMap(([permission, names]) => names.split(" ").map((name) => [name, permission] as const)),
+);
+
+let can: (permission: string, workspace?: string) => boolean = () => true;
+
+export function setPermissions(next: typeof can) {
+  can = next;
+}
+
+/** The permission that the user lacks for a request, if that is known without asking. */
+export function missingPermission(method: DescMethod, request: object): string | undefined {
+  const permission = needs.get(`${method.parent.name}.${method.name}`);
+  if (permission === undefined) return undefined;
+  const named = "workspace" in request && typeof request.workspace === "string" ? request.workspace : undefined;
+  // The workspace is nested in some requests, and those are left to the server.
+  const workspace = permission.startsWith("cluster.") ? "*" : named;
+  return workspace === undefined || can(permission, workspace) ? undefined : permission;
+}

@@ -1,0 +1,26 @@
+// Test logins. The tab remembers a test's secret while it is at the provider.
+import { change } from "../core/client";
+import { LoginTests } from "../generated/sojourn/v1/login_tests_pb";
+
+export * from "../generated/sojourn/v1/login_tests_pb";
+
+interface PendingTest {
+  secret: string;
+  returnTo: string;
+}
+
+const keyFor = (url: string) => `login-test:${new URL(url).searchParams.get("state")}`;
+
+/** Leaves for the provider's login page. */
+export async function startLoginTest(provider: string) {
+  const { url, secret } = await change(LoginTests.method.begin, { provider }, 20_000);
+  sessionStorage.setItem(keyFor(url), JSON.stringify({ secret, returnTo: location.pathname } satisfies PendingTest));
+  location.assign(url);
+}
+
+/** Returns and forgets the test that a redirect belongs to, if this tab started it. */
+export function takePendingTest(redirectedUrl: string): PendingTest | undefined {
+  const stored = sessionStorage.getItem(keyFor(redirectedUrl));
+  sessionStorage.removeItem(keyFor(redirectedUrl));
+  return stored === null ? undefined : (JSON.parse(stored) as PendingTest);
+}

@@ -1,0 +1,82 @@
+// Who is using the console, and what they may do.
+import { Code, ConnectError } from "@connectrpc/connect";
+import { createContext, useContext } from "react";
+import { applyFormats, browserFormats } from "../../words/formats";
+import { setLoginName } from "../../words/me";
+import { setPermissions } from "./can";
+import { call } from "../core/client";
+import { Access, CallerKind } from "../generated/sojourn/v1/access_pb";
+import type { Person } from "../generated/sojourn/v1/people_pb";
+import { queries } from "../core/read";
+
+export interface Session {
+  /** Whether the cluster requires a login. */
+  guarded: boolean;
+  /** Absent if nobody is logged in. */
+  principal?: { id: bigint; name: string };
+  /** The principal's account, if it is a person. */
+  person?: Person;
+  /** The workspaces that are granted by name. */
+  workspaces: string[];
+  /** Whether all other workspaces are accessible too. */
+  everywhere: boolean;
+  /** Without a workspace, this asks about the whole cluster. The server makes the real decision. */
+  can: (permission: string, workspace?: string) => boolean;
+}
+
+export const unrestricted: Session = { guarded: false, workspaces: [], everywhere: true, can: () => true };
+
+export const SessionContext = createContext(unrestricted);
+export const useSession = () => useContext(SessionContext);
+
+let level = 0;
+/** The cluster's feature level when the session was loaded. */
+export const clusterLevel = () => level;
+
+export const sessionKey = ["session"];
+export const refreshSession = () => queries.invalidateQueries({ queryKey: sessionKey });
+
+/** Open clusters never need this service, so it is loaded on demand. */
+const people = async () => (await import("../generated/sojourn/v1/people_pb")).People.method;
+
+/** Also applies the user's name and formats, so that they are in place before any page renders. */
+export async function loadSession(signal: AbortSignal): Promise<Session> {
+  try {
+    const session = await identify(signal);
+    setPermissions(session.can);
+    return session;
+  } catch (error) {
+    if (ConnectError.from(error).code !== Code.Unauthenticated) throw error;
+    return { guarded: true, workspaces: [], everywhere: false, can: () => false };
+  }
+}
+
+async function identify(signal: AbortSignal): Promise<Session> {
+  const { guarded, kind, principal: id, name, workspaces, featureLevel } = await call(Access.method.whoAmI, {}, signal);
+  level = featureLevel;
+  const person = kind === CallerKind.PERSON ? await call((await people()).getSelf, {}, signal) : undefined;
+  const principal = id === 0n ? undefined : { id, name };
+  setLoginName(principal?.name);
+  applyFormats(person?.settings ?? browserFormats());
+  if (!guarded && !principal) return unrestricted;
+  const granted = new Map(workspaces.map(({ workspace, permissions }) => [workspace, permissions]));
+  return {
+    guarded,
+    principal,
+    person,
+    workspaces: [...granted.keys()].filter((workspace) => workspace !== "*"),
+    everywhere: granted.has("*"),
+    can: (permission, workspace = "*") => (granted.get(workspace) ?? granted.get("*"))?.includes(permission) ?? false,
+  };
+}
+
+/** Ends the session. Loading the page afresh leaves none of its data in memory. */
+export async function logOut() {
+  try {
+    await call((await people()).logout, {});
+  } catch (error) {
+    // A node that cannot end the session still deletes the cookie.
+    if ((await loadSession(AbortSignal.timeout(5_000))).principal) throw error;
+  }
+  location.assign("/login");
+}

@@ -1,0 +1,129 @@
+// Dashboards and their computed cards. docs/analytics.md describes the keys.
+import type { Where } from "../../address/conditions";
+import { call } from "../core/client";
+import { type Dashboard, Dashboards } from "../generated/sojourn/v1/dashboards_pb";
+import { type AskOptions, keyOf, queries, useAnswer, useRead } from "../core/read";
+
+export * from "../generated/sojourn/v1/dashboards_pb";
+
+export type CardType =
+  "number" | "bar" | "line" | "pivot" | "funnel" | "time_to_convert" | "cohort" | "attribution" | "emails";
+export type Metric =
+  "paths" | "customers" | "events" | "drop_offs" | "conversion" | "wait" | "duration" | "sum" | "mean";
+
+export type Compare = "none" | "previous" | "year";
+export type Unit = "percent" | "duration" | { currency?: string; suffix?: string; decimals?: number };
+
+export type { Operators, Wanted, Where } from "../../address/conditions";
+
+type Activities = string | readonly string[];
+/** An event of a funnel or cohort. */
+export type Step = Activities | { is?: Activities; where?: Where };
+
+/** A menu above a dashboard's cards. */
+export interface Filter {
+  title: string;
+  by: string;
+}
+
+/** The values chosen in a filter. The empty string means "not set". */
+export interface Selection {
+  title: string;
+  values: string[];
+}
+
+/** The measure of a card, or of one term in its formula. */
+export interface Term {
+  metric?: Metric;
+  variable?: string;
+  activities?: readonly string[];
+  where?: Where;
+}
+
+export interface Card extends Term {
+  title: string;
+  type: CardType;
+  wide?: boolean;
+  paths?: string;
+  stages_of?: string;
+  signals_of?: string;
+  messages?: boolean;
+  version?: number;
+  details?: boolean;
+  hide?: readonly string[];
+  filter?: readonly unknown[];
+  goals?: readonly string[];
+  variables?: Readonly<Record<string, string>>;
+  period?: string;
+  period_of?: "starts" | "events";
+  compare?: Compare;
+  formula?: string;
+  terms?: Readonly<Record<string, Term>>;
+  unit?: Unit;
+  by?: string;
+  split?: string;
+  split_at?: "first" | "last" | number;
+  steps?: readonly Step[];
+  window?: string;
+  step_windows?: readonly (string | null)[];
+  strict?: boolean;
+  periods?: number;
+  of?: "customers" | "paths";
+  start?: Step;
+  return?: Step;
+  model?: string;
+  channels?: readonly string[];
+  channel?: string;
+}
+
+export interface Definition {
+  position?: number;
+  period?: string;
+  time_zone?: string;
+  compare?: Compare;
+  filters?: readonly Filter[];
+  exclude?: readonly Where[];
+  cards: readonly Card[];
+}
+
+/** The most cards that a dashboard can have. */
+export const mostCards = 50;
+/** The most terms that a formula can have. */
+export const mostTerms = 8;
+/** The most filters that a dashboard can have. */
+export const mostFilters = 8;
+
+export const definitionOf = ({ definition }: Dashboard): Definition =>
+  (JSON.parse(definition) as Definition | null) ?? { cards: [] };
+
+export const useDashboards = (workspace: string) => useRead(Dashboards.method.list, { workspace }, { every: 15_000 });
+
+interface Run {
+  workspace: string;
+  cards: readonly Card[];
+  period?: string;
+  timeZone?: string;
+  compare?: Compare;
+  filters?: readonly Filter[];
+  selections?: Selection[];
+  exclude?: readonly Where[];
+  audience?: string;
+}
+
+/** Computes cards in one call. They are returned with the result, so that a result is never shown for other cards. */
+export function useCards(
+  { workspace, cards, period, timeZone, compare, filters, selections, exclude, audience }: Run,
+  options: AskOptions = {},
+) {
+  const text = JSON.stringify({ dashboard: "cards", compare, filters, exclude, cards });
+  const request = { workspace, text, period, timeZone, filters: selections, audience };
+  const run = async (signal: AbortSignal) => ({
+    cards,
+    result: await call(Dashboards.method.run, request, signal, 30_000),
+  });
+  return useAnswer(keyOf(Dashboards.method.run, request), run, { every: 30_000, ...options });
+}
+
+/** Reloads the list after a change. Cards are recomputed only if they have changed. */
+export const refreshDashboards = () =>
+  queries.invalidateQueries({ queryKey: [Dashboards.typeName, Dashboards.method.list.name] });

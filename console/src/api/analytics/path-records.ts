@@ -1,0 +1,41 @@
+// Every row of a list of paths, for saving it as a file.
+import { Code, ConnectError } from "@connectrpc/connect";
+import { Failed } from "../../words/api-error";
+import { call } from "../core/client";
+import { toApiError } from "../core/errors";
+import { Paths } from "../generated/sojourn/v1/paths_pb";
+import type { Case, Reports } from "../path-reports";
+import { reportRequest, type Whose } from "./paths";
+
+/** Paths per request, which keeps a report well below the server's size limit. */
+const partSize = 10_000;
+const timeout = 60_000;
+/** A limit that no list reaches. */
+export const unlimited = 1_000_000_000;
+
+/** One report, which unlike those on a page fails if a shard is unavailable. Rejects with `Failed`. */
+export async function completeReport<K extends keyof Reports>(whose: Whose, name: K, config: object) {
+  try {
+    const answer = await call(Paths.method.report, reportRequest(whose, [name], config), undefined, timeout);
+    if (answer.missingShards.length > 0)
+      throw new ConnectError("some shards are unavailable, so the file would be incomplete", Code.Unavailable);
+    return JSON.parse(answer.report) as Reports[K];
+  } catch (error) {
+    throw new Failed(toApiError(error));
+  }
+}
+
+/** All paths, most recently active first. Each customer is in one part, so live changes cannot repeat or skip a path. */
+export async function allCases(whose: Whose, expected: number): Promise<Case[]> {
+  const count = Math.max(1, Math.ceil(expected / partSize));
+  const parts: Case[][] = [];
+  for (let part = 0; part < count; part++) {
+    const config = { cases_top: unlimited, ...(count > 1 && { cases_part: [part, count] }) };
+    parts.push((await completeReport(whose, "cases", config)).cases);
+  }
+  return parts
+    .flat()
+    .map((row) => [row.last_event === null ? 0 : Date.parse(row.last_event), row] as const)
+    .toSorted(([a], [b]) => b - a)
+    .map(([, row]) => row);
+}

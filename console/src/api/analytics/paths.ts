@@ -1,0 +1,146 @@
+// Requests Path Finder reports. Their types are generated into path-reports.ts, and docs/paths.md explains them.
+import { conditionOf, conditionsOf, rangeOf, thisHour } from "../../address/conditions";
+import { isUnfinished, whereOf } from "../../address/conditions";
+import { call } from "../core/client";
+import { Paths } from "../generated/sojourn/v1/paths_pb";
+import type { Reports } from "../path-reports";
+import { type AskOptions, type Read, keyOf, useAnswer, useRead } from "../core/read";
+
+export interface Answered<K extends keyof Reports> {
+  reports: Pick<Reports, K>;
+  missingShards: number;
+  dropped: bigint;
+}
+
+const every = 30_000;
+
+/** The server waits most of this time for shards without an owner, so it is long only where reports take long. */
+let patience = 10_000;
+
+interface Request {
+  workspace: string;
+  report: string;
+  config: string;
+  definition: string;
+  definitionText: string;
+  journey: string;
+  version: number;
+  model: string;
+  messages: boolean;
+  audience: string;
+}
+
+async function ask(request: Request, signal: AbortSignal) {
+  const begun = Date.now();
+  try {
+    return await call(Paths.method.report, request, signal, patience);
+  } catch (error) {
+    // it is asked again
+    if (!signal.aborted && Date.now() - begun >= patience) patience = 60_000;
+    throw error;
+  }
+}
+
+/** Whose paths: those of a definition, or all that are kept. */
+export interface Whose {
+  workspace: string;
+  of?: string;
+  /** The text of an unpublished definition. */
+  text?: string;
+  /** The stages of a journey, instead of signals. */
+  stages?: string;
+  version?: number;
+  /** Only the signals that this journey names. */
+  model?: string;
+  /** All signals, together with events for the emails that customers were sent. */
+  messages?: boolean;
+  /** What happened in the stages is an activity, too. */
+  details?: boolean;
+  /** Without the events of these activities. */
+  hide?: readonly string[];
+  /** A report configuration, as JSON, that the other keys add to. */
+  config?: string;
+  /** Only some of them: see `conditionsOf`. */
+  only?: readonly string[];
+  since?: string;
+  until?: string;
+  /** Only the events in this time: see `rangeOf`. */
+  during?: string;
+  /** Conditions on properties, as JSON. */
+  where?: string;
+  /** Only the members of this audience. */
+  audience?: string;
+}
+
+/** The keys of `Whose.config`. Invalid JSON becomes a filter, which the server rejects with an explanation. */
+function baseOf({ config = "{}" }: Whose): { filter?: unknown; hide?: unknown; where?: unknown } {
+  const base: unknown = conditionOf(config);
+  return typeof base === "object" && base !== null ? base : { filter: config };
+}
+
+function configOf(whose: Whose, config: object): string {
+  const base = baseOf(whose);
+  const filter = [base.filter ?? [], conditionsOf(whose)].flat();
+  const { hide = [], details, during } = whose;
+  const where = Object.entries(whereOf(whose) ?? {}).filter(([, wanted]) => !isUnfinished(wanted));
+  return JSON.stringify({
+    // A number and the list behind it must agree on who still has time.
+    as_of: new Date(thisHour()).toISOString(),
+    ...(during && { during: rangeOf(during) }),
+    ...base,
+    ...config,
+    ...(details && { details }),
+    ...(where.length > 0 && { where: [base.where ?? [], Object.fromEntries(where)].flat() }),
+    ...(hide.length > 0 && { hide: [base.hide ?? [], hide].flat() }),
+    ...(filter.length > 0 && { filter }),
+  });
+}
+
+export function reportRequest(whose: Whose, names: readonly string[], config: object): Request {
+  const { workspace, of = "", stages = "", version = 0, model = "", audience = "" } = whose;
+  return {
+    workspace,
+    report: names.join(),
+    config: configOf(whose, config),
+    definition: of,
+    definitionText: whose.text ?? "",
+    journey: stages,
+    version: stages === "" ? 0 : version,
+    model,
+    messages: whose.messages === true,
+    audience,
+  };
+}
+
+/** Several reports from one answer, so that their totals agree. */
+export function usePathReports<K extends keyof Reports>(
+  whose: Whose,
+  names: readonly K[],
+  config: object = {},
+  options: AskOptions = {},
+): Read<Answered<K>> {
+  const request = reportRequest(whose, names, config);
+  const read = async (signal: AbortSignal) => {
+    const { report, missingShards, dropped } = await ask(request, signal);
+    const json = JSON.parse(report) as Reports;
+    // one report comes as it is, several as an object of them
+    const reports = (names.length === 1 ? { [names[0] ?? ""]: json } : json) as Pick<Reports, K>;
+    return { reports, missingShards: missingShards.length, dropped };
+  };
+  return useAnswer(keyOf(Paths.method.report, request), read, { every, ...options });
+}
+
+/** A journey along these paths, or along the most frequent ones, with what it would do. */
+export function usePathDraft(whose: Whose, paths: readonly (readonly string[])[], goals: readonly string[]) {
+  const request = {
+    workspace: whose.workspace,
+    config: configOf(whose, { goals }),
+    paths: paths.map((activities) => ({ activities: [...activities] })),
+  };
+  const read = (signal: AbortSignal) => call(Paths.method.draft, request, signal, 60_000);
+  return useAnswer(keyOf(Paths.method.draft, request), read, { every: false });
+}
+
+/** The path definitions that are published, by name. */
+export const usePathDefinitions = (workspace: string) =>
+  useRead(Paths.method.listDefinitions, { workspace }, { every });

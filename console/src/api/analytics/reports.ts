@@ -1,0 +1,77 @@
+// What the counters know of journeys.
+import { useQueries } from "@tanstack/react-query";
+import { call } from "../core/client";
+import { Journeys, type ReportResponse, type StageReport } from "../generated/sojourn/v1/journeys_pb";
+import { Status } from "../generated/sojourn/v1/types_pb";
+import { rate } from "../../words/numbers";
+import { statusWord } from "../executions/list";
+import { keyOf } from "../core/read";
+
+/** Journeys whose reports are asked for at once. */
+export const mostReports = 50;
+
+export interface Reports {
+  get: (name: string) => ReportResponse | undefined;
+  /** All that were asked for have come. */
+  complete: boolean;
+  /** What a report says; "…" until it has come, "–" for a journey whose report is not asked for. */
+  text: (name: string, say: (report: ReportResponse) => string) => string;
+}
+
+/** Reports of several journeys, by name; each is counted in all shards, so not every few seconds. */
+export function useReports(workspace: string, names: readonly string[]): Reports {
+  const asked = names.slice(0, mostReports);
+  const answers = useQueries({
+    queries: asked.map((journey) => ({
+      queryKey: keyOf(Journeys.method.report, { workspace, journey }),
+      queryFn: ({ signal }: { signal: AbortSignal }) => call(Journeys.method.report, { workspace, journey }, signal),
+      refetchInterval: 10_000,
+    })),
+  });
+  const reports = new Map(answers.flatMap(({ data }) => (data ? [[data.journey, data] as const] : [])));
+  return {
+    get: (name) => reports.get(name),
+    complete: reports.size === asked.length,
+    text: (name, say) => {
+      const report = reports.get(name);
+      return report ? say(report) : asked.includes(name) ? "…" : "–";
+    },
+  };
+}
+
+export interface Ends {
+  ended: bigint;
+  converted: bigint;
+}
+
+/** How many executions ended, and how many of them converted. */
+export function endsOf(report: ReportResponse): Ends {
+  let [ended, converted] = [0n, 0n];
+  for (const { outcome, count } of report.outcomes) {
+    ended += count;
+    if (outcome === "converted") converted += count;
+  }
+  return { ended, converted };
+}
+
+/** The last steps, as Path Finder names them, of the executions that `convertedOf` counts. Exit rules convert too. */
+export const conversionSteps = ({ outcomes }: ReportResponse): string[] => [
+  ...new Set(
+    outcomes
+      .filter(({ outcome }) => outcome === "converted")
+      .map(({ status, stage }) => (status === Status.COMPLETED ? stage : `${statusWord(status)}: converted`)),
+  ),
+];
+
+/** The entries into a journey or a stage. A migrated one counts where it continued. */
+export const entriesOf = (counts: ReportResponse | StageReport): bigint =>
+  ("started" in counts ? counts.started : counts.entered) + counts.migratedIn - counts.migratedOut;
+
+/** The entries that a conversion rate is a share of: all but those that a merge ended. */
+export const ratedOf = (report: ReportResponse): bigint =>
+  report.outcomes
+    .filter(({ status, outcome }) => status === Status.STOPPED && outcome === "merged")
+    .reduce((rest, { count }) => rest - count, entriesOf(report));
+
+/** The conversion rate: "33% (1 of 3)". */
+export const convertedOf = (report: ReportResponse): string => rate(endsOf(report).converted, ratedOf(report));

@@ -1,0 +1,175 @@
+// Errors of the server, as sentences. Their details are google.rpc messages; the three that the server sends are read here.
+import { BinaryReader } from "@bufbuild/protobuf/wire";
+import { Code, ConnectError } from "@connectrpc/connect";
+import { type ApiError, Failed, refusal } from "../../words/api-error";
+
+interface Details {
+  reason?: string;
+  retryAfter?: number;
+  fields: { field: string; description: string }[];
+}
+
+type Read = (reader: BinaryReader, field: number) => boolean;
+
+/** Reads one message; fields that `read` does not take are skipped. */
+function message(bytes: Uint8Array, read: Read) {
+  const reader = new BinaryReader(bytes);
+  while (reader.pos < reader.len) {
+    const [field, type] = reader.tag();
+    if (!read(reader, field)) reader.skip(type);
+  }
+}
+
+function errorInfo(bytes: Uint8Array, details: Details) {
+  message(bytes, (reader, field) => {
+    if (field !== 1) return false;
+    details.reason = reader.string();
+    return true;
+  });
+}
+
+function retryInfo(bytes: Uint8Array, details: Details) {
+  message(bytes, (reader, field) => {
+    if (field !== 1) return false;
+    let millis = 0;
+    message(reader.bytes(), (duration, part) => {
+      if (part === 1) millis += Number(duration.int64()) * 1000;
+      else if (part === 2) millis += duration.int32() / 1e6;
+      else return false;
+      return true;
+    });
+    details.retryAfter = millis;
+    return true;
+  });
+}
+
+function badRequest(bytes: Uint8Array, details: Details) {
+  message(bytes, (reader, field) => {
+    if (field !== 1) return false;
+    const violation = { field: "", description: "" };
+    message(reader.bytes(), (part, number) => {
+      if (number === 1) violation.field = part.string();
+      else if (number === 2) violation.description = part.string();
+      else return false;
+      return true;
+    });
+    details.fields.push(violation);
+    return true;
+  });
+}
+
+function detailsOf(error: ConnectError): Details {
+  const details: Details = { fields: [] };
+  for (const detail of error.details) {
+    if (!("type" in detail)) continue;
+    if (detail.type === "google.rpc.ErrorInfo") errorInfo(detail.value, details);
+    else if (detail.type === "google.rpc.RetryInfo") retryInfo(detail.value, details);
+    else if (detail.type === "google.rpc.BadRequest") badRequest(detail.value, details);
+  }
+  return details;
+}
+
+interface Sentence {
+  title: string;
+  advice: string;
+}
+
+const sentences: Record<string, Sentence> = {
+  not_owner: {
+    title: "This shard has no owner right now",
+    advice: "Nothing was changed. Another node usually takes over within seconds; if not, check the Cluster page.",
+  },
+  behind: { title: "This node has not caught up", advice: "Try again in a moment, or use another node." },
+  busy: { title: "Another change is in progress", advice: "Nothing was changed. Try again in a moment." },
+  computing: { title: "The audience is still being computed", advice: "Nothing was changed. Try again in a moment." },
+  unreadable: {
+    title: "Stored data cannot be read",
+    advice: "A file on this node is damaged. See the repair guide in the documentation.",
+  },
+  no_version: {
+    title: "This version of the journey cannot be compiled",
+    advice: "It was published by another build of Sojourn. Update this node, or publish the journey again.",
+  },
+  overloaded_disk: { title: "The disk is almost full", advice: "Free some space on the node, or enlarge its disk." },
+  overloaded_watches: {
+    title: "This node has too many live connections",
+    advice: "The page refreshes every few seconds instead.",
+  },
+};
+
+/** A call that got no answer at all. */
+const unreachable: Sentence = {
+  title: "The server is not responding",
+  advice: "The page retries automatically. If this continues, check that the node is running.",
+};
+
+const byCode: Partial<Record<Code, Sentence>> = {
+  [Code.InvalidArgument]: { title: "Invalid input", advice: "Correct it and try again." },
+  [Code.NotFound]: { title: "Not found", advice: "Check the name and the workspace." },
+  [Code.FailedPrecondition]: { title: "The request was refused", advice: "Nothing was changed." },
+  [Code.Aborted]: {
+    title: "Someone else changed this first",
+    advice: "Nothing was changed. Review the latest version and try again.",
+  },
+  [Code.ResourceExhausted]: {
+    title: "The server is overloaded",
+    advice: "Nothing was changed. Try again in a moment.",
+  },
+  [Code.PermissionDenied]: { title: "Permission denied", advice: "An administrator can give you the permission." },
+  [Code.Unauthenticated]: { title: "You are not logged in", advice: "Log in, and come back to this page." },
+  [Code.Unimplemented]: { title: "The server doesn't support this", advice: "Upgrade the server to use this feature." },
+  [Code.Unavailable]: unreachable,
+  [Code.Internal]: { title: "Internal server error", advice: "See the server log for details, and please report it." },
+  [Code.DataLoss]: {
+    title: "Stored data cannot be read",
+    advice: "See the repair guide in the documentation.",
+  },
+};
+
+const upper = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
+
+/** `changes`: whether the call would have changed something, so that no answer means that it may have been done. */
+export function toApiError(error: unknown, changes = false): ApiError {
+  const wrong = ConnectError.from(error);
+  // The server reports its own limits as gRPC errors.
+  if (wrong.rawMessage === "HTTP 413")
+    return refusal(
+      "The request is too large for the proxy in front of Sojourn",
+      "Nothing was changed. Ask an operator to raise its limit (client_max_body_size in nginx).",
+    );
+  const details = detailsOf(wrong);
+  const cause = details.reason ?? "";
+  const silent = wrong.code === Code.DeadlineExceeded || wrong.code === Code.Canceled || wrong.code === Code.Unknown;
+  // Without a reason of ours an answer did not come from the server: the connection broke, before or after it was done.
+  const broken = wrong.code === Code.Unavailable && cause === "";
+  const unknown = changes && (silent || broken);
+  const base = unknown
+    ? {
+        title: "The outcome is unknown",
+        advice: "The server didn't respond in time. It is safe to try again: the change is applied only once.",
+      }
+    : (sentences[cause] ?? (silent ? unreachable : byCode[wrong.code]) ?? unreachable);
+  const detail = upper(wrong.rawMessage);
+  // The message of a validation error only repeats its fields.
+  const informative = (cause === "" || sentences[cause] === undefined) && details.fields.length === 0;
+  return {
+    ...base,
+    detail: !unknown && !broken && !silent && informative && detail !== "" ? detail : undefined,
+    fields: details.fields,
+    cause,
+    unknown,
+    passing: silent || wrong.code === Code.Unavailable || wrong.code === Code.ResourceExhausted,
+    missing: wrong.code === Code.NotFound,
+    retryAfter: details.retryAfter,
+  };
+}
+
+/** Sends a request with a newer option, and again without it if the cluster's upgrade has not been finished. */
+export async function ifSupported<T>(option: boolean, send: (option: boolean) => Promise<T>): Promise<T> {
+  try {
+    return await send(option);
+  } catch (error) {
+    if (option && error instanceof Failed && error.apiError.cause === "earlier_version") return send(false);
+    throw error;
+  }
+}

@@ -1,1 +1,0 @@
-export * from "./generated/sojourn/v1/event_logs_pb";

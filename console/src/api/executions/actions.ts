@@ -1,0 +1,46 @@
+// Actions, described for timelines and dialogs.
+import { titleOf } from "../../words/states";
+import type { Action } from "../generated/sojourn/v1/types_pb";
+import { readJson } from "../core/values";
+
+export interface ActionLabels {
+  /** "webhook to scoring". */
+  name: string;
+  /** When it is queued: "send webhook to scoring". */
+  queued: string;
+  /** When it has succeeded: "webhook sent". */
+  done: string;
+  /** A person completes it, and the result says who, with their outcome and notes. */
+  manual?: boolean;
+}
+
+/** The subject of an email, or the template that supplies it. */
+export function subjectOf(body: Uint8Array): string {
+  const fields = readJson(body);
+  if (typeof fields !== "object" || fields === null) return "";
+  const { subject, template } = fields as Record<string, unknown>;
+  if (typeof subject === "string") return ` “${subject}”`;
+  return typeof template === "string" ? ` “${titleOf(template)}”` : "";
+}
+
+export function describeAction({ kind, to, body }: Pick<Action, "kind" | "to" | "body">): ActionLabels {
+  const target = (word: string) => (to === "" ? "" : ` ${word} ${to}`);
+  const labels = (name: string, verb: string, done: string) => ({ name, queued: `${verb} ${name}`, done });
+  switch (kind) {
+    case "email":
+      return labels(`email${subjectOf(body)}${target("to")}`, "send", "email sent");
+    case "webhook":
+    case "signal":
+      return labels(`${kind}${target("to")}`, "send", `${kind} sent`);
+    case "task":
+      return { ...labels(`task${target("for")}`, "create", "task completed"), manual: true };
+    case "call":
+      return labels(`call${target("to")}`, "make", "call completed");
+    case "log":
+      return labels("log entry", "write", "log entry written");
+    default:
+      return labels(`${kind} request${target("to")}`, "send", `${kind} request sent`);
+  }
+}
+
+export const actionName = (action: Action | undefined) => (action ? describeAction(action).name : "action");

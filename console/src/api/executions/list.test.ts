@@ -1,0 +1,62 @@
+import { create } from "@bufbuild/protobuf";
+import { beforeAll, expect, test } from "vitest";
+import { micros, setClock } from "../../words/times";
+import { ExecutionSchema } from "../generated/sojourn/v1/executions_pb";
+import { Status, TimerKind } from "../generated/sojourn/v1/types_pb";
+import { dueOf, requestOf } from "./list";
+
+beforeAll(() => setClock({ locale: "en-GB", zone: "UTC" }));
+
+const day = 86_400_000_000n;
+const now = micros(Date.now());
+
+test("every key of a filter is asked for, with all of its values", () => {
+  const filter = {
+    journey: ["loan", "card"],
+    version: ["3", "old"],
+    stage: ["applied"],
+    customer: ["email=a=b", "nobody"],
+    overdue: ["no"],
+    status: ["held", "what"],
+    started: ["7d"],
+    due: ["1d"],
+    where: ["vars.amount > 10", 'customer.country == "NL"'],
+  };
+  const request = requestOf(filter);
+  expect(request).toMatchObject({
+    journeys: ["loan", "card"],
+    versions: [3],
+    stages: ["applied"],
+    customers: [{ name: "email", value: "a=b" }],
+    overdue: false,
+    incident: undefined,
+    statuses: [Status.HELD],
+    where: '(vars.amount > 10) || (customer.country == "NL")',
+  });
+  const [started, due] = [request.started?.[0], request.due?.[0]];
+  expect(Number((started?.to ?? 0n) - (started?.from ?? 0n)) / 1e6).toBe(7 * 86_400);
+  expect(Number((due?.to ?? 0n) - now) / 1e6).toBeCloseTo(86_400, -2);
+  expect(requestOf({ where: ["vars.a"] }).where).toBe("vars.a");
+  expect(requestOf({ where: ["vars.a"], application: ["CRM"] }).where).toBe(
+    '(vars.a) && (execution.application == "CRM")',
+  );
+});
+
+test("what is due is the first deadline, and is looked for ahead", () => {
+  const timer = (kind: TimerKind, days: bigint) => ({
+    visit: 1,
+    kind,
+    place: "",
+    due: now + days * day,
+    round: 0,
+    waits: false,
+    behind: 0,
+  });
+  const timers = [
+    timer(TimerKind.JOURNEY_DEADLINE, 9n),
+    timer(TimerKind.STAGE_DEADLINE, 3n),
+    timer(TimerKind.STALLED, 1n),
+  ];
+  const execution = create(ExecutionSchema, { id: "a", visit: 1, timers });
+  expect(dueOf(execution)).toBe(now + 3n * day);
+});

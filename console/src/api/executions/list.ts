@@ -1,0 +1,157 @@
+// Executions by a filter: the server looks for them, orders and counts them.
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import type { Filter, Order } from "../../address/filter";
+import { readSpan } from "../../words/spans";
+import { call } from "../core/client";
+import { toApiError } from "../core/errors";
+import {
+  type CountExecutionsResponse,
+  type Execution,
+  type ExecutionFilterSchema,
+  ExecutionOrder,
+  Executions,
+} from "../generated/sojourn/v1/executions_pb";
+import { Status, TimerKind } from "../generated/sojourn/v1/types_pb";
+import { collect } from "../core/pages";
+import { type Read, useAnswer } from "../core/read";
+import { clusterLevel } from "../access/session";
+
+export const statusWords = {
+  active: Status.ACTIVE,
+  held: Status.HELD,
+  completed: Status.COMPLETED,
+  exited: Status.EXITED,
+  expired: Status.EXPIRED,
+  stopped: Status.STOPPED,
+} as const;
+export type StatusWord = keyof typeof statusWords;
+
+const isStatusWord = (word: string): word is StatusWord => word in statusWords;
+export const statusWord = (status: Status): StatusWord | "" =>
+  (Object.keys(statusWords) as StatusWord[]).find((word) => statusWords[word] === status) ?? "";
+
+/** A status as the console words it; the API and addresses call a pause "held". */
+export const statusLabel = (word: string) => (word === "held" ? "paused" : word);
+
+export const isInside = (execution: Execution) =>
+  execution.status === Status.ACTIVE || execution.status === Status.HELD;
+
+/** When the stage or the journey runs out of time, whichever is first. */
+export function dueOf(execution: Execution): bigint | undefined {
+  const deadlines = execution.timers.filter(
+    ({ kind, visit }) =>
+      (kind === TimerKind.STAGE_DEADLINE && visit === execution.visit) || kind === TimerKind.JOURNEY_DEADLINE,
+  );
+  return deadlines
+    .map((timer) => timer.due)
+    .reduce<bigint | undefined>((a, b) => (a === undefined || b < a ? b : a), undefined);
+}
+
+const yes = (values: string[] | undefined) => (values?.length === 1 ? values[0] !== "no" : undefined);
+
+const rangesOf = (spans: string[] | undefined, ahead = false) =>
+  (spans ?? []).map((span) => readSpan(span, new Date(), ahead)).filter((range) => range !== undefined);
+
+const combine = (conditions: string[], operator: "&&" | "||") =>
+  conditions.length > 1 ? conditions.map((condition) => `(${condition})`).join(` ${operator} `) : conditions[0];
+
+/** A filter as the server takes it. A relative span ends now, so each call makes its own. */
+export function requestOf(filter: Filter): MessageInitShape<typeof ExecutionFilterSchema> {
+  const applications = filter.application?.map((name) => `execution.application == ${JSON.stringify(name)}`);
+  const conditions = [filter.where, applications].flatMap((any) => combine(any ?? [], "||") ?? []);
+  return {
+    journeys: filter.journey,
+    stages: filter.stage,
+    versions: filter.version?.filter((version) => /^\d{1,9}$/.test(version)).map(Number),
+    statuses: filter.status?.filter(isStatusWord).map((word) => statusWords[word]),
+    outcomes: filter.outcome,
+    audiences: filter.audience,
+    customers: filter.customer?.flatMap((customer) => {
+      const cut = customer.indexOf("=");
+      return cut > 0 ? [{ name: customer.slice(0, cut), value: customer.slice(cut + 1) }] : [];
+    }),
+    incident: yes(filter.incident),
+    overdue: yes(filter.overdue),
+    stalled: yes(filter.stalled),
+    started: rangesOf(filter.started),
+    entered: rangesOf(filter.entered),
+    ended: rangesOf(filter.ended),
+    // The list must match the counts on Home, which use event time from level 10.
+    ...(filter.ended && clusterLevel() >= 10 && { endedByEventTime: true }),
+    due: rangesOf(filter.due, true),
+    visited: filter.visited,
+    moved: filter.moved?.flatMap((move) => {
+      const [from, to] = move.split(":");
+      return from && to ? [{ from, to }] : [];
+    }),
+    where: combine(conditions, "&&"),
+  };
+}
+
+const orders: Record<Order, ExecutionOrder> = {
+  started: ExecutionOrder.STARTED,
+  entered: ExecutionOrder.ENTERED,
+  ended: ExecutionOrder.ENDED,
+  due: ExecutionOrder.DUE,
+};
+
+export interface List {
+  executions: Execution[];
+  /** There are more than were fetched. */
+  more: boolean;
+  /** In the order that was asked for; false: there are too many for the server to order. */
+  ordered: boolean;
+  /** Shards without an owner: their executions are left out. */
+  missing: number[];
+}
+
+export interface Sorting {
+  order: Order;
+  newest: boolean;
+}
+
+const page = 1_000;
+
+/** The first `most` of those that pass. */
+export async function listExecutions(
+  workspace: string,
+  filter: Filter,
+  most: number,
+  sorting?: Sorting,
+  signal?: AbortSignal,
+): Promise<List> {
+  const request = {
+    workspace,
+    filter: requestOf(filter),
+    ...(sorting && { order: orders[sorting.order], descending: sorting.newest, partial: true }),
+  };
+  const missing = new Set<number>();
+  try {
+    const { items, next } = await collect(most, async (pageToken, wanted) => {
+      const answer = await call(
+        Executions.method.list,
+        { ...request, pageSize: Math.min(page, wanted), pageToken },
+        signal,
+      );
+      for (const shard of answer.missingShards) missing.add(shard);
+      return { items: answer.executions, next: answer.nextPageToken };
+    });
+    return { executions: items, more: next !== "", ordered: sorting !== undefined, missing: [...missing] };
+  } catch (error) {
+    if (sorting && toApiError(error).cause === "too_many_to_order")
+      return listExecutions(workspace, filter, most, undefined, signal);
+    throw error;
+  }
+}
+
+/** How many executions pass a filter. */
+export const useCount = (
+  workspace: string,
+  filter: Filter,
+  { when = true, every = 15_000 }: { when?: boolean; every?: number } = {},
+): Read<CountExecutionsResponse> =>
+  useAnswer(
+    ["count", workspace, JSON.stringify(filter)],
+    (signal) => call(Executions.method.count, { workspace, filter: requestOf(filter) }, signal),
+    { when, every },
+  );

@@ -1,0 +1,112 @@
+// The timeline as support staff read it: one line for each signal, move and message, without the bookkeeping.
+import { ENROLLED } from "../../words/notices";
+import { broadcastOf } from "../../words/states";
+import { subjectOf } from "./actions";
+import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
+import type { MessageRecord } from "../generated/sojourn/v1/message_events_pb";
+import { type Action, type Event, Status } from "../generated/sojourn/v1/types_pb";
+import { isImportSkip } from "../core/legacy";
+import { type Find, type Item, itemsOf } from "./timeline";
+
+/** Sojourn's signals about an email. */
+const emailSignals = new Map<string, (email: string) => string>([
+  ["email.opened", (email) => `Opened ${email}`],
+  ["email.clicked", (email) => `Clicked a link in ${email}`],
+  ["email.bounced", (email) => `Could not receive ${email}`],
+  ["email.complained", (email) => `Reported ${email} as spam`],
+  ["email.unsubscribed", () => "Unsubscribed"],
+  ["email.opted_out", (email) => `Used the unsubscribe link in ${email}`],
+  ["email.sent", (email) => `Was sent ${email}`],
+]);
+
+const emailStates = { done: "sent", failed: "failed", skipped: "not sent" };
+
+const keyOf = (part: ExecutionEvents, action: bigint) => `${part.execution} ${action}`;
+
+/** The emails in these entries, and the actions that have a result or an attempt to show. */
+function actionsOf(entries: readonly TimelineEntry[]) {
+  const emails = new Map<string, Action>();
+  const tried = new Set<string>();
+  for (const part of entries.flatMap((entry) => entry.parts)) {
+    for (const { what, number } of part.events) {
+      if (what.case === "action" && what.value.kind === "email") emails.set(keyOf(part, number), what.value);
+      if (what.case === "settled" || what.case === "attempted") tried.add(keyOf(part, what.value.action));
+    }
+  }
+  return { emails, tried };
+}
+
+function matters(event: Event, part: ExecutionEvents, tried: ReadonlySet<string>): boolean {
+  const { what, number } = event;
+  // A broadcast's stages say nothing about its email: it ends as "sent" before the first attempt.
+  const isJourney = broadcastOf(part.journey) === undefined;
+  switch (what.case) {
+    case "fact":
+    case "variable":
+    case "kept":
+    case "seen":
+      return false;
+    case "action":
+      return !tried.has(keyOf(part, number));
+    case "started":
+    case "moved":
+      return isJourney;
+    case "ended":
+      return isJourney || what.value.status !== Status.COMPLETED;
+    default:
+      return !isImportSkip(event);
+  }
+}
+
+/** Names the line about an email after its result. Other results of the same decision, such as a move, stay below it. */
+function emailLine(item: Item, email: Action, number: bigint, sent: readonly MessageRecord[]): Item {
+  const part = item.entries[0]?.parts[0];
+  const event = part?.events.find(({ what }) => what.case === "settled" && what.value.action === number);
+  const result = event?.what.case === "settled" ? event.what.value.outcome?.outcome.case : undefined;
+  const record = sent.find(
+    ({ execution, place, sentAt }) => execution === part?.execution && place === email.place && sentAt === event?.at,
+  );
+  const state = result ? emailStates[result] : "delayed";
+  const subject = record?.subject ? ` “${record.subject}”` : subjectOf(email.body);
+  const title = `Email${subject} ${record?.bouncedAt === undefined ? state : "bounced"}`;
+  const effects = item.effects.map((effect, at) =>
+    at === 0 && result === "done" && effect.tone === "quiet"
+      ? { ...effect, text: `to ${record?.address ?? email.to}` }
+      : effect,
+  );
+  return { ...item, sourceKind: "email", title, effects, routine: false };
+}
+
+export function plainItemsOf(
+  entries: readonly TimelineEntry[],
+  find: Find,
+  sent: readonly MessageRecord[] = [],
+): Item[] {
+  const { emails, tried } = actionsOf(entries);
+  const hasEmailLines = [...emails.keys()].some((key) => tried.has(key));
+  return itemsOf(entries, find, (event, part) => matters(event, part, tried)).flatMap((full): Item | [] => {
+    const item = { ...full, effects: full.effects.filter(({ empty }) => !empty) };
+    const cause = item.entries[0]?.cause?.cause;
+    const part = item.entries[0]?.parts[0];
+    const isSilent = item.effects.length === 0;
+    if (cause?.case === "action" && part) {
+      const email = emails.get(keyOf(part, cause.value));
+      return email ? emailLine(item, email, cause.value, sent) : item;
+    }
+    if (item.sourceKind === "server" && item.source === "identity")
+      return isSilent ? [] : { ...item, title: "Identifiers changed", note: item.title };
+    if (isSilent && (cause?.case === "timer" || cause?.value === "audiences")) return [];
+    if (cause?.case !== "signal") return item;
+    const { type, source, data } = cause.value;
+    if (type === ENROLLED && part && broadcastOf(part.journey) !== undefined) {
+      const hasEmail = part.events.some(({ what }) => what.case === "action");
+      return isSilent && hasEmail ? [] : { ...item, title: "Added to a broadcast" };
+    }
+    const words = source === "sojourn" ? emailSignals.get(type) : undefined;
+    if (!words) return item;
+    // The email has a line of its own.
+    if (type === "email.sent" && isSilent && hasEmailLines) return [];
+    const subject = subjectOf(data);
+    return { ...item, sourceKind: "email", title: words(subject ? `the email${subject}` : "an email") };
+  });
+}

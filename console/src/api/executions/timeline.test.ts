@@ -1,0 +1,229 @@
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { beforeAll, expect, test } from "vitest";
+import { micros, setClock } from "../../words/times";
+import { type TimelineEntry, TimelineEntrySchema } from "../generated/sojourn/v1/executions_pb";
+import { MessageRecordSchema } from "../generated/sojourn/v1/message_events_pb";
+import { Status } from "../generated/sojourn/v1/types_pb";
+import { daysOf, itemsOf, sourceOf } from "./timeline";
+import { plainItemsOf } from "./timeline-plain";
+
+beforeAll(() => setClock({ locale: "en-GB", zone: "UTC" }));
+
+const noon = micros(Date.UTC(2026, 11, 18, 12));
+const hour = 3_600_000_000n;
+const encode = (value: object) => new TextEncoder().encode(JSON.stringify(value));
+
+type Init = MessageInitShape<typeof TimelineEntrySchema>;
+type Events = NonNullable<NonNullable<Init["parts"]>[number]["events"]>;
+
+let index = 0n;
+function entry(hours: number, cause: NonNullable<Init["cause"]>["cause"], events: Events): TimelineEntry {
+  index += 1n;
+  const at = noon + BigInt(hours) * hour;
+  const parts = [{ execution: "e1", journey: "loan", events }];
+  return create(TimelineEntrySchema, { position: { shard: 1, index }, at, occurred: at, cause: { cause }, parts });
+}
+
+const signal = (type: string, more: object = {}) =>
+  ({ case: "signal", value: { type, source: "crm", ...more } }) as const;
+const none = () => undefined;
+
+test("a cause and its effects are one entry, the newest first", () => {
+  const [moved, started] = itemsOf(
+    [
+      entry(-2, signal("web.form.submitted"), [{ what: { case: "started", value: { stage: "applied" } } }]),
+      entry(-1, signal("crm.lead.updated"), [
+        {
+          what: {
+            case: "fact",
+            value: { path: "crm.lead.Status", value: { kind: { case: "string", value: "Lost" } }, changed: true },
+          },
+        },
+        { what: { case: "moved", value: { from: "applied", to: "nudged" } } },
+        { what: { case: "moved", value: { from: "nudged", to: "abandoned" } } },
+        { number: 9n, what: { case: "action", value: { kind: "email", to: "" } } },
+      ]),
+    ],
+    none,
+  );
+  expect(started).toMatchObject({ title: "web.form.submitted", source: "crm" });
+  expect(moved?.effects).toMatchObject([
+    { text: "Applied → Nudged → Abandoned; Status set to Lost; send email", tone: "plain" },
+  ]);
+});
+
+test("the attempts of an action are one line, which says how it ended", () => {
+  const attempted = { what: { case: "attempted", value: { action: 3n, attempt: 1, error: "503" } } } as const;
+  const failed = { case: "failed", value: "503" } as const;
+  const settled = {
+    what: { case: "settled", value: { action: 3n, attempt: 2, outcome: { outcome: failed } } },
+  } as const;
+  const items = itemsOf(
+    [
+      entry(-3, signal("a.b"), [{ number: 3n, what: { case: "action", value: { kind: "webhook", to: "scoring" } } }]),
+      entry(-2, { case: "action", value: 3n }, [attempted]),
+      entry(-1, { case: "action", value: 3n }, [settled]),
+    ],
+    none,
+  );
+  expect(items).toHaveLength(2);
+  expect(items[0]).toMatchObject({ title: "Webhook to scoring", routine: false, effects: [{ tone: "bad" }] });
+  expect(items[0]?.effects[0]?.text).toBe("webhook to scoring failed after 2 attempts: 503");
+  expect(items[0]?.entries).toHaveLength(2);
+});
+
+test("by hand: who and why", () => {
+  const by = { actor: "Kim", reason: "She called" };
+  const items = itemsOf(
+    [entry(0, { case: "command", value: "hold web-1" }, [{ what: { case: "held", value: by } }])],
+    none,
+  );
+  expect(items[0]).toMatchObject({
+    source: "Kim",
+    title: "Paused",
+    effects: [{ text: "paused by Kim: She called" }],
+  });
+});
+
+test("routine is folded by day, what matters is not", () => {
+  const seen = (hours: number) =>
+    entry(hours, signal("web.page.seen"), [{ what: { case: "unmatched", value: { type: "web.page.seen" } } }]);
+  const moved = entry(-4, signal("x.y"), [{ what: { case: "moved", value: { from: "a", to: "b" } } }]);
+  const items = itemsOf([seen(-30), moved, seen(-3), seen(-2), seen(-1)], none);
+  const days = daysOf(items, true);
+  expect(days.map(({ runs }) => runs.map((run) => [run.folded, run.items.length]))).toEqual([
+    [
+      [true, 3],
+      [false, 1],
+    ],
+    [[false, 1]],
+  ]);
+  expect(daysOf(items, false)[0]?.runs).toHaveLength(4);
+});
+
+test("which application brought an attribute", () => {
+  const entries = [
+    entry(-2, signal("a.b", { source: "web", attributes: encode({ country: "NL", plan: "pro" }) }), []),
+    entry(-1, signal("a.b", { attributes: encode({ country: "BE" }) }), []),
+  ];
+  expect(sourceOf(entries, "country", noon - hour)).toBe("crm");
+  expect(sourceOf(entries, "plan", noon - 2n * hour)).toBe("web");
+  expect(sourceOf(entries, "plan", noon)).toBeUndefined();
+});
+
+test("an imported action is skipped without a warning, and is not listed as queued", () => {
+  const outcome = { outcome: { case: "skipped", value: "history import" } } as const;
+  const events: Events = [
+    { number: 1n, what: { case: "moved", value: { from: "viewed", to: "booked" } } },
+    { number: 2n, what: { case: "action", value: { kind: "email", to: "ann@example.org" } } },
+    { number: 3n, what: { case: "settled", value: { action: 2n, attempt: 1, outcome } } },
+  ];
+  const [item] = itemsOf([entry(0, signal("crm.viewing.booked"), events)], none);
+  expect(item?.effects).toMatchObject([
+    { text: "Viewed → Booked; email to ann@example.org skipped: history import", tone: "plain" },
+  ]);
+});
+
+test("an action that could not be rendered is reported once, and keeps its name when it is retried", () => {
+  const error = "customer.city has never arrived";
+  const items = itemsOf(
+    [
+      entry(-2, signal("web.form.submitted"), [
+        { number: 4n, what: { case: "unrendered", value: { action: { kind: "email" }, error } } },
+        { what: { case: "incident", value: { place: "stage/applied/enter/0", message: error, action: 4n } } },
+      ]),
+      entry(-1, { case: "command", value: "retry" }, [{ what: { case: "retried", value: { action: 4n } } }]),
+    ],
+    none,
+  );
+  expect(items.flatMap(({ effects }) => effects)).toMatchObject([
+    { text: "email retried" },
+    { text: `email could not be prepared: ${error}`, tone: "bad" },
+  ]);
+});
+
+test("a merge names the record that was taken over, and the experiment that it credits", () => {
+  const assigned = { split: "offer_test", group: "discount" };
+  const customer = { name: "email", value: "ada@example.com" };
+  const [merged] = itemsOf(
+    [
+      entry(-1, { case: "other", value: "linked email=ada@example.com" }, [
+        { what: { case: "inherited", value: { customer, experiments: [assigned] } } },
+        { what: { case: "credited", value: assigned } },
+      ]),
+    ],
+    none,
+  );
+  expect(merged?.effects[0]?.text.split("; ")).toEqual([
+    "took over from the record of ada@example.com, in group Discount of Offer test",
+    "counted as a success for group Discount of Offer test",
+  ]);
+});
+
+test("a signal that restarts an inactivity timer says so", () => {
+  const note = { path: "vars.stage/active/transition/0", changed: true };
+  const [item] = itemsOf([entry(0, signal("app.login"), [{ what: { case: "fact", value: note } }])], none);
+  expect(item?.effects.map(({ text }) => text)).toEqual(["inactivity timer restarted"]);
+});
+
+const lines = (entries: TimelineEntry[]) =>
+  plainItemsOf(entries, none).map(({ title, effects }) => [title].concat(effects.map(({ text }) => text)).join(" | "));
+
+function broadcast(outcome?: { case: "done" | "skipped"; value: string }) {
+  const email = { kind: "email", to: "ann@example.org", body: encode({ template: "spring_sale" }) };
+  const entries = [
+    entry(-3, signal("audience.enrolled"), [
+      { what: { case: "started", value: { stage: "sent" } } },
+      { number: 2n, what: { case: "action", value: email } },
+      { what: { case: "ended", value: { status: Status.COMPLETED, outcome: "sent" } } },
+    ]),
+  ];
+  if (outcome)
+    entries.push(
+      entry(-2, { case: "action", value: 2n }, [
+        { what: { case: "settled", value: { action: 2n, attempt: 1, outcome: { outcome } } } },
+      ]),
+    );
+  for (const part of entries.flatMap(({ parts }) => parts)) part.journey = "broadcast.spring";
+  return entries;
+}
+
+test("a broadcast is one plain line, which says sent only if the email was sent", () => {
+  expect(lines(broadcast({ case: "done", value: "" }))).toEqual(["Email “Spring sale” sent | to ann@example.org"]);
+  expect(lines(broadcast({ case: "skipped", value: "unsubscribed" }))).toEqual([
+    expect.stringMatching(/^Email “Spring sale” not sent .* unsubscribed$/),
+  ]);
+  expect(lines(broadcast())).toEqual(["Added to a broadcast | send email “Spring sale” to ann@example.org"]);
+});
+
+test("an email's line has the subject, address and later bounce of its record", () => {
+  const record = { execution: "e1", sentAt: 0n, bouncedAt: 1n, subject: "Half price", address: "new@example.org" };
+  const sent = [{ ...record, sentAt: 5n, subject: "Later" }, record].map((one) => create(MessageRecordSchema, one));
+  const [item] = plainItemsOf(broadcast({ case: "done", value: "" }), none, sent);
+  expect([item?.title, item?.effects[0]?.text]).toEqual(["Email “Half price” bounced", "to new@example.org"]);
+});
+
+test("plain lines leave out bookkeeping and journeys in which nothing happened", () => {
+  const opened = signal("email.opened", { source: "sojourn", data: encode({ template: "spring_sale" }) });
+  expect(
+    lines([
+      entry(-3, { case: "other", value: "audiences" }, []),
+      entry(-2, opened, [{ what: { case: "unmatched", value: { type: "email.opened" } } }]),
+      entry(-1, signal("crm.lost"), [
+        { what: { case: "variable", value: { name: "score", changed: true } } },
+        { what: { case: "moved", value: { from: "new", to: "lost" } } },
+        { what: { case: "ended", value: { status: Status.COMPLETED, outcome: "lost" } } },
+      ]),
+    ]),
+  ).toEqual(["crm.lost | New → Lost; journey ended", "Opened the email “Spring sale”"]);
+});
+
+test("a sent email keeps its line when only another action's result is in view", () => {
+  const outcome = { outcome: { case: "done", value: "" } } as const;
+  expect(
+    lines([
+      entry(-2, signal("email.sent", { source: "sojourn", data: encode({ template: "spring_sale" }) }), []),
+      entry(-1, { case: "action", value: 7n }, [{ what: { case: "settled", value: { action: 7n, outcome } } }]),
+    ]),
+  ).toContain("Was sent the email “Spring sale”");
+});

@@ -1,0 +1,417 @@
+// What happened, as people tell it: newest first, by day, a cause and its effects as one entry, the attempts of an action
+// as one line.
+import type { Journey } from "../../document";
+import { list, many } from "../../words/numbers";
+import { isProgressNote, parsePlace } from "../../document/place";
+import { placeWords } from "../../document/place-words";
+import { titleOf } from "../../words/states";
+import { at as atTime, dayKey } from "../../words/times";
+import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
+import { type Event, Status } from "../generated/sojourn/v1/types_pb";
+import { type ActionLabels, actionName, describeAction } from "./actions";
+import { statusWord } from "./list";
+import { attributeEdit } from "../signals/signals";
+import { readJson, showPlain, valueText } from "../core/values";
+import { changesIdentity, isImportSkip } from "../core/legacy";
+
+export type Tone = "bad" | "warn" | "good" | "plain" | "quiet";
+
+export interface Effect {
+  /** The journey that it concerns: its name. */
+  journey: string;
+  execution: string;
+  text: string;
+  tone: Tone;
+  /** Nothing happened in this journey. */
+  empty: boolean;
+}
+
+export interface Item {
+  key: string;
+  at: bigint;
+  /** When it was decided, if that was noticeably later. */
+  decidedAt?: bigint;
+  /** The application, the clock, a person. */
+  source: string;
+  sourceKind: "application" | "clock" | "person" | "action" | "email" | "server";
+  /** What happened. */
+  title: string;
+  effects: Effect[];
+  /** What changed in the customer record. */
+  note?: string;
+  /** Nothing came of it, or what always does. */
+  routine: boolean;
+  /** The records behind it, the newest first. */
+  entries: TimelineEntry[];
+}
+
+export type Find = (journey: string) => Journey | undefined;
+
+/** Names stages as the journey does. */
+const stages = (journey: Journey | undefined) => (name: string) =>
+  journey?.stages.find((stage) => stage.name === name)?.title ?? titleOf(name);
+
+/** `Shop.Order.status`, from a signal of type `Shop.Order.updated`, is `status`. */
+function short(path: string, type: string): string {
+  const prefix = type.slice(0, type.lastIndexOf(".") + 1);
+  return prefix !== "" && path.startsWith(prefix) ? path.slice(prefix.length) : path;
+}
+
+const by = (who: { actor: string; reason: string } | undefined) =>
+  who && who.actor !== "" ? ` by ${who.actor}${who.reason === "" ? "" : `: ${who.reason}`}` : "";
+
+/** The names of actions by their number, as far as the timeline has them. */
+type Actions = Map<string, ActionLabels>;
+
+interface Phrase {
+  text: string;
+  tone: Tone;
+}
+
+interface Telling {
+  title: (stage: string) => string;
+  type: string;
+  actionOf: (number: bigint) => ActionLabels;
+}
+
+const say = (text: string, tone: Tone = "plain"): Phrase => ({ text, tone });
+
+/** `reached` is the title of the stage that the same decision moved to. */
+function eventWords(event: Event, { title, type, actionOf }: Telling, reached?: string): Phrase | undefined {
+  const { what } = event;
+  switch (what.case) {
+    case "started":
+      return say(`started in ${title(what.value.stage)}`, "good");
+    case "fact":
+      // Of the server's notes about a transition, only that of `idle` counts as a change.
+      if (what.value.changed && isProgressNote(what.value.path)) return say("inactivity timer restarted");
+      return what.value.changed
+        ? say(`${short(what.value.path, type)} set to ${valueText(what.value.value)}`)
+        : undefined;
+    case "variable":
+      return what.value.changed ? say(`${what.value.name} set to ${valueText(what.value.value)}`) : undefined;
+    case "kept":
+      return say(`saved ${what.value.name}: ${valueText(what.value.value)}`);
+    case "seen":
+      return say(`counted towards ${placeWords(what.value.place, title)}`);
+    case "migrated": {
+      const { fromVersion, version, fromStage, stage } = what.value;
+      const renamed = stage === fromStage ? "" : `, continuing in ${title(stage)}`;
+      return say(`version ${fromVersion} → ${version}${renamed}${by(what.value.by)}`);
+    }
+    case "timerCancelled":
+      return say("reminder cancelled");
+    case "assigned":
+      return say(`in group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`);
+    case "goalReached":
+      return what.value.within ? say("goal reached", "good") : say("goal reached late", "warn");
+    case "credited":
+      return say(`counted as a success for group ${titleOf(what.value.group)} of ${titleOf(what.value.split)}`, "good");
+    case "timeRepaired":
+      return say("times from a wrong clock were corrected", "warn");
+    case "inherited": {
+      const groups = what.value.experiments.map(({ group, split }) => `group ${titleOf(group)} of ${titleOf(split)}`);
+      const from = what.value.customer?.value ?? "a merged customer";
+      return say(`took over from the record of ${from}${groups.length > 0 ? `, in ${list(groups)}` : ""}`);
+    }
+    case "unrendered":
+      return say(`${actionName(what.value.action)} could not be prepared: ${what.value.error}`, "bad");
+    case "overdue":
+      return say("overdue", "warn");
+    case "stalled":
+      return say("stalled", "warn");
+    case "incident":
+      return say(`incident at ${placeWords(what.value.place, title)}: ${what.value.message}`, "bad");
+    case "incidentCleared":
+      return say(what.value.by ? `incident cleared${by(what.value.by)}` : "incident resolved", "good");
+    case "held":
+      return say(`paused${by(what.value)}`, "warn");
+    case "resumed":
+      return say(`resumed${by(what.value)}`);
+    case "signalWaits":
+      return say("queued until resumed", "warn");
+    case "signalTaken":
+      return say("processed after resuming");
+    case "timerWaits":
+      return say("queued until resumed", "warn");
+    case "ended": {
+      const { status, outcome } = what.value;
+      const as = outcome && titleOf(outcome) !== reached ? ` as ${outcome.replaceAll("_", " ")}` : "";
+      return say(
+        `${status === Status.COMPLETED ? "journey ended" : statusWord(status)}${as}${by(what.value.by)}`,
+        outcome === "converted" ? "good" : "plain",
+      );
+    }
+    case "refused":
+      return say(`refused: ${what.value.reason}`, "bad");
+    case "retried":
+      return say(`${actionOf(what.value.action).name} retried${by(what.value.by)}`);
+    case "claimed": {
+      const { action, to } = what.value;
+      return say(to ? `${actionOf(action).name} assigned to ${to}` : `${actionOf(action).name} unassigned`);
+    }
+    case "skipped":
+      return say(`${actionOf(what.value.action).name} skipped${by(what.value.by)}`);
+    case "attempted":
+      return say(`waiting: ${what.value.error} (next attempt ${atTime(what.value.next)})`, "warn");
+    case "settled": {
+      const outcome = what.value.outcome?.outcome;
+      const { name, done, manual } = actionOf(what.value.action);
+      const times = what.value.attempt > 1 ? ` on attempt ${what.value.attempt}` : "";
+      if (outcome?.case === "failed")
+        return say(`${name} failed after ${many(what.value.attempt, "attempt")}: ${outcome.value}`, "bad");
+      if (outcome?.case === "skipped")
+        return say(`${name} skipped: ${outcome.value}`, isImportSkip(event) ? "quiet" : "warn");
+      if (manual && outcome?.value) return say(`${done} by ${outcome.value}`);
+      return say(`${done}${times}`, "quiet");
+    }
+    default:
+      return undefined;
+  }
+}
+
+/** Moves that follow one another are one: Applied → Nudged → Live. */
+function moves(events: readonly Event[], title: (stage: string) => string): string | undefined {
+  const path: string[] = [];
+  for (const { what } of events) {
+    if (what.case !== "moved") continue;
+    if (path.length === 0) path.push(title(what.value.from));
+    path.push(title(what.value.to));
+  }
+  return path.length > 0 ? path.join(" → ") : undefined;
+}
+
+const worst = (tones: Tone[]): Tone =>
+  (["bad", "warn", "good", "plain"] as const).find((tone) => tones.includes(tone)) ?? "quiet";
+
+function effectOf(part: ExecutionEvents, telling: Telling): Effect {
+  // An action that failed for good, or could not be rendered, is also an incident and a fact: reported once.
+  const settled = part.events.some(({ what }) => what.case === "settled" || what.case === "unrendered");
+  const reported = part.events.filter(
+    ({ what }) =>
+      !(settled && what.case === "incident" && what.value.action !== undefined) &&
+      !(what.case === "fact" && what.value.path.startsWith("action.")),
+  );
+  const reached = part.events.flatMap(({ what }) => (what.case === "moved" ? telling.title(what.value.to) : [])).at(-1);
+  const phrases = reported.map((event) => eventWords(event, telling, reached)).filter((words) => words !== undefined);
+  const path = moves(part.events, telling.title);
+  // An action that is settled in the same decision was never queued.
+  const isSettled = (number: bigint) =>
+    part.events.some(({ what }) => what.case === "settled" && what.value.action === number);
+  const owed = part.events.flatMap(({ what, number }) =>
+    what.case === "action" && !isSettled(number) ? [describeAction(what.value).queued] : [],
+  );
+  const words = [...(path === undefined ? [] : [path]), ...new Set(phrases.map(({ text }) => text))];
+  const nothing = words.length === 0 && owed.length === 0;
+  if (owed.length > 0) words.push(list([...new Set(owed)]));
+  const text = nothing ? "no change" : words.join("; ");
+  const tones = [
+    ...phrases.map(({ tone }) => tone),
+    ...(path === undefined && owed.length === 0 ? [] : (["plain"] as const)),
+  ];
+  return { journey: part.journey, execution: part.execution, text, tone: worst(tones), empty: nothing };
+}
+
+const commandWords: Record<string, string> = {
+  override: "Moved manually",
+  migrate: "Migrated",
+  hold: "Paused",
+  resume: "Resumed",
+  stop: "Stopped",
+  retry: "Action retried",
+  retry_action: "Action retried",
+  skip: "Action skipped",
+  skip_action: "Action skipped",
+  clear_incident: "Incident cleared",
+  claim_task: "Task assigned",
+  complete_task: "Task closed",
+};
+
+const serverWords: Record<string, string> = {
+  release: "Queued signals processed",
+  audiences: "Audiences and entry dates updated",
+};
+
+function actorOf(entry: TimelineEntry): { actor: string; reason: string } | undefined {
+  for (const { what } of entry.parts.flatMap((part) => part.events)) {
+    if (what.case === "held" || what.case === "resumed") return what.value;
+    if (what.case === "moved" && what.value.cause?.by) return what.value.cause.by;
+    if (what.case === "migrated") return what.value.by;
+    if (what.case === "incidentCleared" && what.value.by) return what.value.by;
+    if ((what.case === "ended" || what.case === "retried" || what.case === "skipped") && what.value.by)
+      return what.value.by;
+  }
+  return undefined;
+}
+
+function timerTitle(place: string, journey: Journey | undefined, title: (stage: string) => string): string {
+  const { stage, part, index } = parsePlace(place);
+  const ways = journey?.stages.find((one) => one.name === stage)?.ways ?? [];
+  const way = ways.find((one) => one.deadline === (part === "deadline") && one.path.at(-1) === index);
+  if ((part === "transition" || part === "deadline") && way) return (way.bare ?? way).label;
+  if (part === "stalled_after") return `Stalled in ${title(stage ?? "")}`;
+  if (part === "remind") return `Reminder in ${title(stage ?? "")}`;
+  if (part === "repeat") return `Repeat in ${title(stage ?? "")}`;
+  if (part === "deadline") return stage === undefined ? "Journey deadline" : `Deadline of ${title(stage)}`;
+  return titleOf(placeWords(place, title));
+}
+
+function causeOf(entry: TimelineEntry, find: Find, actions: Actions): Pick<Item, "source" | "sourceKind" | "title"> {
+  const cause = entry.cause?.cause;
+  const journey = find(entry.parts[0]?.journey ?? "");
+  const title = stages(journey);
+  switch (cause?.case) {
+    case "signal":
+      return {
+        source: cause.value.source,
+        sourceKind: "application",
+        title: cause.value.type === attributeEdit.type ? "Attribute edited" : cause.value.type,
+      };
+    case "timer":
+      return { source: "clock", sourceKind: "clock", title: timerTitle(cause.value.place, journey, title) };
+    case "command": {
+      const who = actorOf(entry);
+      const word = cause.value.split(" ")[0] ?? "";
+      return { source: who?.actor || "manual", sourceKind: "person", title: commandWords[word] ?? titleOf(word) };
+    }
+    case "action": {
+      const name = actions.get(`${entry.parts[0]?.execution} ${cause.value}`)?.name;
+      return {
+        source: "action",
+        sourceKind: "action",
+        title: name === undefined ? `Action ${cause.value}` : name.charAt(0).toUpperCase() + name.slice(1),
+      };
+    }
+    case "other":
+      if (changesIdentity(entry)) {
+        const title = cause.value.charAt(0).toUpperCase() + cause.value.slice(1);
+        return { source: "identity", sourceKind: "server", title };
+      }
+      return {
+        source: "server",
+        sourceKind: "server",
+        title: serverWords[cause.value] ?? titleOf(cause.value),
+      };
+    default:
+      return { source: "server", sourceKind: "server", title: "Unknown event" };
+  }
+}
+
+/** The attributes that were edited in the console. */
+function attributesSet({ cause }: TimelineEntry): string | undefined {
+  if (cause?.cause.case !== "signal" || cause.cause.value.type !== attributeEdit.type) return undefined;
+  const attributes = readJson(cause.cause.value.attributes);
+  const pairs = typeof attributes === "object" && attributes !== null ? Object.entries(attributes) : [];
+  return pairs.length > 0 ? pairs.map(([name, value]) => `${name} set to ${showPlain(value)}`).join("; ") : undefined;
+}
+
+/** From how many microseconds on it is reported that something was decided later than it happened: as after an import. */
+const later = 60_000_000n;
+
+/** The effects describe only the events that pass `shows`. */
+export function itemsOf(
+  entries: readonly TimelineEntry[],
+  find: Find,
+  shows: (event: Event, part: ExecutionEvents) => boolean = () => true,
+): Item[] {
+  const actions: Actions = new Map();
+  for (const part of entries.flatMap((entry) => entry.parts)) {
+    for (const { what, number } of part.events) {
+      const action = what.case === "action" ? what.value : what.case === "unrendered" ? what.value.action : undefined;
+      if (action) actions.set(`${part.execution} ${number}`, describeAction(action));
+    }
+  }
+  const items: Item[] = [];
+  const attempts = new Map<string, Item>();
+  for (const entry of entries) {
+    const cause = causeOf(entry, find, actions);
+    const type = entry.cause?.cause.case === "signal" ? entry.cause.cause.value.type : "";
+    const effects = entry.parts.map((part) =>
+      effectOf(
+        { ...part, events: part.events.filter((event) => shows(event, part)) },
+        {
+          title: stages(find(part.journey)),
+          type,
+          actionOf: (number) =>
+            actions.get(`${part.execution} ${number}`) ?? {
+              name: `action ${number}`,
+              queued: "",
+              done: "action completed",
+            },
+        },
+      ),
+    );
+    const note = attributesSet(entry);
+    const routine = note === undefined && effects.every((effect) => effect.tone === "quiet");
+    const item: Item = {
+      key: `${entry.position?.shard} ${entry.position?.index} ${entry.decision}`,
+      at: entry.occurred,
+      decidedAt: entry.at - entry.occurred > later ? entry.at : undefined,
+      ...cause,
+      effects,
+      note,
+      routine,
+      entries: [entry],
+    };
+    // All attempts of an action are one line: the newest says how it is.
+    const action =
+      entry.cause?.cause.case === "action" ? `${entry.parts[0]?.execution} ${entry.cause.cause.value}` : undefined;
+    const before = action === undefined ? undefined : attempts.get(action);
+    if (before) {
+      items.splice(items.indexOf(before), 1);
+      item.entries.push(...before.entries);
+    }
+    if (action !== undefined) attempts.set(action, item);
+    items.push(item);
+  }
+  return items.toReversed().toSorted((a, b) => (a.at === b.at ? 0 : a.at < b.at ? 1 : -1));
+}
+
+export interface Run {
+  key: string;
+  /** Routine that is folded into one line. */
+  folded: boolean;
+  items: Item[];
+}
+
+/** This many routine entries in a row with the same title become one line. */
+const fold = 3;
+
+export interface Day {
+  key: string;
+  at: bigint;
+  runs: Run[];
+}
+
+export function daysOf(items: readonly Item[], folding: boolean): Day[] {
+  const days: Day[] = [];
+  for (const item of items) {
+    const key = dayKey(item.at);
+    let day = days.at(-1);
+    if (day?.key !== key) {
+      day = { key, at: item.at, runs: [] };
+      days.push(day);
+    }
+    const last = day.runs.at(-1);
+    if (last?.folded && item.routine && last.items[0]?.title === item.title) last.items.push(item);
+    else day.runs.push({ key: item.key, folded: item.routine, items: [item] });
+  }
+  for (const day of days) {
+    day.runs = day.runs.flatMap((run) =>
+      folding && run.folded && run.items.length >= fold
+        ? [run]
+        : run.items.map((item) => ({ key: item.key, folded: false, items: [item] })),
+    );
+  }
+  return days;
+}
+
+/** Which application brought an attribute its value, as far as these entries tell. */
+export function sourceOf(entries: readonly TimelineEntry[], attribute: string, occurred: bigint): string | undefined {
+  for (const { cause, occurred: at } of entries) {
+    if (at !== occurred || cause?.cause.case !== "signal") continue;
+    const stated = readJson(cause.cause.value.attributes);
+    if (typeof stated === "object" && stated !== null && attribute in stated) return cause.cause.value.source;
+  }
+  return undefined;
+}

@@ -1,0 +1,47 @@
+// What happens to one execution or customer, as it happens. A browser opens six connections to a server, for all tabs
+// together, so there is one watch at most, in the visible tab.
+import { create, fromJsonString, type MessageInitShape, toJsonString } from "@bufbuild/protobuf";
+import { useEffect } from "react";
+import { stream } from "../core/client";
+import { Executions, WatchRequestSchema } from "../generated/sojourn/v1/executions_pb";
+
+const pause = 5_000;
+
+async function follow(request: MessageInitShape<typeof WatchRequestSchema>, happened: () => void, signal: AbortSignal) {
+  while (!signal.aborted) {
+    try {
+      for await (const { what } of stream(Executions.method.watch, request, signal)) {
+        if (what.case !== "started") happened();
+      }
+    } catch {
+      // The page asks every few seconds anyway; this only makes it quicker.
+    }
+    await new Promise((done) => setTimeout(done, pause));
+  }
+}
+
+export function useWatch(request: MessageInitShape<typeof WatchRequestSchema> | undefined, happened: () => void) {
+  // As text, so that an equal request is the same one.
+  const text = request && toJsonString(WatchRequestSchema, create(WatchRequestSchema, request));
+  useEffect(() => {
+    if (text === undefined) return undefined;
+    const wanted = fromJsonString(WatchRequestSchema, text);
+    let control: AbortController | undefined;
+    const fit = () => {
+      const visible = document.visibilityState === "visible";
+      if (visible && !control) {
+        control = new AbortController();
+        void follow(wanted, happened, control.signal);
+      } else if (!visible) {
+        control?.abort();
+        control = undefined;
+      }
+    };
+    fit();
+    document.addEventListener("visibilitychange", fit);
+    return () => {
+      document.removeEventListener("visibilitychange", fit);
+      control?.abort();
+    };
+  }, [text, happened]);
+}

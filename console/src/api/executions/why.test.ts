@@ -1,0 +1,122 @@
+import { readFileSync } from "node:fs";
+import { create, type MessageInitShape } from "@bufbuild/protobuf";
+import { beforeAll, expect, test } from "vitest";
+import { type Journey, read } from "../../document";
+import { Condition_State, ExecutionSchema, Status, Way_State, type WhyResponse, WhyResponseSchema } from "..";
+import { micros, setClock } from "../../words/times";
+import { deadlineRow, summary, wayRow } from "./why";
+
+beforeAll(() => setClock({ locale: "en-GB", zone: "Europe/Amsterdam" }));
+
+const today = micros(Date.UTC(2026, 11, 18, 9));
+const day = 86_400_000_000n;
+const State = Condition_State;
+
+function journeyOf(name: string): Journey {
+  const reading = read(readFileSync(new URL(`../../../../examples/${name}/journey.yaml`, import.meta.url), "utf8"));
+  if (!("journey" in reading)) throw new Error("the example cannot be read");
+  return reading.journey;
+}
+
+const loan = journeyOf("colour");
+const welcome = journeyOf("welcome");
+
+const why = (stage: string, more: MessageInitShape<typeof WhyResponseSchema>): WhyResponse =>
+  create(WhyResponseSchema, { ...more, execution: create(ExecutionSchema, { status: Status.ACTIVE, stage }) });
+
+test("what is waited for, and what happens if it does not come", () => {
+  const nudged = why("nudged", {
+    ways: [
+      { place: "stage/nudged/transition/0", to: "documents_submitted", waitsFor: ["docs.file.uploaded"] },
+      { place: "stage/nudged/transition/1", to: "abandoned", opensAt: today + 6n * day },
+    ],
+    deadlines: [{ place: "deadline/0", to: "expired", opensAt: today + 80n * day }],
+  });
+  expect(summary(nudged, loan, today)).toBe(
+    "Waiting for docs.file.uploaded. Otherwise, they move to “Abandoned” on Thu 24 Dec at 10:00.",
+  );
+  expect(nudged.ways.map((way) => wayRow(way, loan))).toMatchObject([
+    { number: 1, sign: "signal", text: "docs.file.uploaded", to: "Documents submitted", state: "not received" },
+    { number: 2, sign: "time", text: "after 11 days", to: "Abandoned", state: "" },
+  ]);
+  expect(nudged.deadlines.map((way) => deadlineRow(way, loan))).toMatchObject([
+    { text: "after 90d overall", does: "Expired" },
+  ]);
+});
+
+test("a condition says which part does not hold, and what never arrived", () => {
+  const conditions = [
+    { source: 'Shop.Order.status == "paid"', state: State.UNKNOWN, missing: ["Shop.Order.status"] },
+    { source: "Shop.Order.total >= 20", state: State.HOLDS, detail: "is `25`" },
+  ];
+  const confirmed = why("confirmed", { ways: [{ place: "stage/confirmed/transition/0", to: "customer", conditions }] });
+  expect(summary(confirmed, welcome, today)).toBe("Waiting until Shop.Order.status is paid.");
+  const [way] = confirmed.ways;
+  expect(way && wayRow(way, welcome)).toMatchObject({
+    sign: "condition",
+    text: "all of these conditions",
+    to: "First order paid",
+    conditions: [
+      { state: "not set", detail: "Shop.Order.status" },
+      { state: "met", values: "is `25`" },
+    ],
+  });
+});
+
+test("of a pattern, what is still missing is named", () => {
+  const way = { place: "stage/documents_submitted/transition/0", to: "live", waitsFor: ["books.account.opened"] };
+  const [only] = why("documents_submitted", { ways: [way] }).ways;
+  expect(only && wayRow(only, loan).state).toBe("still waiting for books.account.opened");
+  expect(summary(why("documents_submitted", { ways: [way] }), loan, today)).toBe("Waiting for books.account.opened.");
+});
+
+test("a transition's state comes from its code, or from the text of an earlier release", () => {
+  const closed = "to `a`: not in this visit any more, its time ended at noon";
+  const { ways } = why("a", {
+    ways: [
+      { state: Way_State.WINDOW_CLOSED },
+      { state: Way_State.DONE },
+      { state: Way_State.OPEN, text: closed, absent: ["a.b"] },
+      { text: closed },
+    ],
+  });
+  expect(ways.map((way) => wayRow(way, undefined).state)).toEqual([
+    "window closed",
+    "done in this visit",
+    "not scheduled",
+    "window closed",
+  ]);
+});
+
+test("held, switched off, by hand, ended: each is named first", () => {
+  const by = { actor: "Kim", reason: "Fraud is checked." };
+  const of = (
+    execution: NonNullable<MessageInitShape<typeof WhyResponseSchema>["execution"]>,
+    ways = [{ place: "x", text: "" }],
+  ) => summary(create(WhyResponseSchema, { execution, ways }), welcome, today);
+  expect(of({ status: Status.HELD, hold: by, waiting: 2 })).toBe(
+    "Paused by Kim: Fraud is checked. Nothing moves until it is resumed. 2 signals are queued.",
+  );
+  expect(of({ status: Status.ACTIVE, journeyState: "dropped" })).toContain("signals are dropped");
+  expect(of({ status: Status.ACTIVE })).toBe("Waiting to be moved manually.");
+  expect(of({ status: Status.COMPLETED, outcome: "converted", stage: "customer", endedAt: today - day })).toBe(
+    "Ended in “First order paid” yesterday at 10:00. Outcome: converted.",
+  );
+});
+
+test("without the text of the journey the fields alone make a sentence", () => {
+  const absent = why("signed_up", {
+    ways: [
+      {
+        place: "stage/signed_up/transition/1",
+        to: "nudged",
+        opensAt: today + 60_000_000n,
+        text: "to `nudged`: waits for no `web.email.confirmed` until 2026",
+      },
+    ],
+  });
+  expect(absent.ways.map((way) => wayRow(way, undefined))).toMatchObject([
+    { sign: "time", text: "no web.email.confirmed", to: "Nudged" },
+  ]);
+  expect(summary(absent, undefined, today)).toBe("Due to move to “Nudged” today at 10:01.");
+});

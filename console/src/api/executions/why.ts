@@ -1,0 +1,235 @@
+// Why an execution is where it is, in sentences made from the fields of the answer.
+import { conditionLabel } from "../../document/labels";
+import { type Journey, pathOf, within } from "../../document/model";
+import { completionOf } from "../../document/results";
+import { list } from "../../words/numbers";
+import { parsePlace } from "../../document/place";
+import { titleOf } from "../../words/states";
+import { at as atTime, now } from "../../words/times";
+import {
+  type Condition,
+  Condition_State,
+  type Execution,
+  type Way,
+  Way_State,
+  type WhyResponse,
+} from "../generated/sojourn/v1/executions_pb";
+import { Status } from "../generated/sojourn/v1/types_pb";
+import { decodeWay } from "../core/legacy";
+import { statusWord } from "./list";
+
+export type Sign = "signal" | "time" | "condition" | "hand";
+
+export interface ConditionRow {
+  source: string;
+  state: "met" | "not met" | "not set" | "error" | "each signal";
+  /** What has never arrived, or why it cannot be computed. */
+  detail: string;
+  /** The values that it tests, such as "is `paid`, expected `Paid`". Values are between backticks. */
+  values: string;
+}
+
+export interface WayRow {
+  key: string;
+  number?: number;
+  sign: Sign;
+  /** What opens it. */
+  text: string;
+  /** Where it leads: a title; empty where it leads nowhere. */
+  to: string;
+  /** When time opens it. */
+  opensAt?: bigint;
+  /** How it is now, in a word or two; times are shown instead. */
+  state: string;
+  /** Its `within` has passed in this visit. */
+  closed: boolean;
+  /** The signals that `all` or `sequence` still needs, once some of them have arrived. */
+  remaining?: string;
+  conditions: ConditionRow[];
+}
+
+const conditionStates: Record<Condition_State, ConditionRow["state"]> = {
+  [Condition_State.UNSPECIFIED]: "not met",
+  [Condition_State.HOLDS]: "met",
+  [Condition_State.DOES_NOT_HOLD]: "not met",
+  [Condition_State.UNKNOWN]: "not set",
+  [Condition_State.ERROR]: "error",
+  [Condition_State.PER_SIGNAL]: "each signal",
+};
+
+const conditionRow = ({ source, state, missing, error, detail }: Condition): ConditionRow => ({
+  source,
+  state: conditionStates[state] ?? "not met",
+  detail: state === Condition_State.ERROR ? error : missing.join(", "),
+  values: detail,
+});
+
+/** The same condition is listed once for each signal type of a way. */
+const once = (conditions: ConditionRow[]) =>
+  conditions.filter((one, at) => conditions.findIndex((other) => other.source === one.source) === at);
+
+function textOf(way: Way, journey: Journey | undefined): { sign: Sign; text: string } {
+  const path = journey ? pathOf(way.place, journey) : [];
+  const written = journey?.stages
+    .flatMap((stage) => stage.ways)
+    .find((one) => path.length > 0 && within(one.path, path) && within(path, one.path));
+  if (written && written.trigger !== "split") {
+    if (written.otherwise) return { sign: "condition", text: "otherwise" };
+    const { label, text } = written.bare ?? written;
+    const words = written.trigger === "time" ? label.replace(/^./, (first) => first.toLowerCase()) : text;
+    const short = written.trigger === "condition" ? "" : words;
+    return { sign: written.trigger, text: short };
+  }
+  if (way.waitsFor.length > 0) return { sign: "signal", text: way.waitsFor.join(", ") };
+  if (way.absent.length > 0) return { sign: "time", text: `no ${way.absent.join(" or ")}` };
+  if (way.opensAt !== undefined) return { sign: "time", text: "time" };
+  return way.conditions.length > 0 ? { sign: "condition", text: "" } : { sign: "hand", text: "manual" };
+}
+
+function stateOf(way: Way, sign: Sign, signals: number): string {
+  if (way.state === Way_State.WINDOW_CLOSED) return "window closed";
+  if (way.state === Way_State.DONE) return "done in this visit";
+  const left = way.waitsFor.length;
+  if (sign === "signal" && left < signals) return `still waiting for ${list(way.waitsFor)}`;
+  if (sign === "signal") return left === 1 ? "not received" : "none received";
+  if (sign === "time") return way.opensAt === undefined ? "not scheduled" : "";
+  if (sign === "hand") return "manual only";
+  return "";
+}
+
+/** The titles of stages: as written in the journey. */
+export const titles = (journey: Journey | undefined) => (name: string) =>
+  journey?.stages.find((stage) => stage.name === name)?.title ?? titleOf(name);
+
+export function wayRow(given: Way, journey: Journey | undefined): WayRow {
+  const way = decodeWay(given);
+  const { index } = parsePlace(way.place);
+  const { sign, text } = textOf(way, journey);
+  const path = journey ? pathOf(way.place, journey) : [];
+  const written = journey?.stages
+    .flatMap((stage) => stage.ways)
+    .find((one) => path.length > 0 && within(one.path, path));
+  // `all` and `sequence` wait for each of their signals; what is missing of them has arrived.
+  const signals = written?.each ? written.signals.length : way.waitsFor.length;
+  const conditions = once(way.conditions.map(conditionRow));
+  return {
+    key: way.place,
+    number: index === undefined ? undefined : index + 1,
+    sign,
+    text:
+      text === ""
+        ? conditions.length > 1
+          ? "all of these conditions"
+          : conditions[0]
+            ? conditionLabel(conditions[0].source)
+            : "condition is met"
+        : text,
+    to: way.stays ? "Runs actions and stays" : way.to === "" ? "" : titles(journey)(way.to),
+    opensAt: way.opensAt,
+    state: stateOf(way, sign, signals),
+    closed: way.state === Way_State.WINDOW_CLOSED,
+    remaining: way.waitsFor.length > 0 && way.waitsFor.length < signals ? list(way.waitsFor) : undefined,
+    conditions,
+  };
+}
+
+export interface DeadlineRow {
+  key: string;
+  at: bigint;
+  /** What it is: the deadline of the journey, a repeat. */
+  text: string;
+  /** What happens then. */
+  does: string;
+  /** It moves or ends the execution. */
+  moves: boolean;
+}
+
+export function deadlineRow(way: Way, journey: Journey | undefined): DeadlineRow {
+  const { stage, part, index = 0 } = parsePlace(way.place);
+  const own = journey?.stages.find((one) => one.name === stage)?.ways;
+  const written =
+    stage === undefined ? journey?.deadlines[index] : own?.find((one) => one.deadline && one.path.at(-1) === index);
+  const row = { key: `${way.place} ${way.opensAt}`, at: way.opensAt ?? 0n };
+  if (part === "repeat") return { ...row, text: "repeat", does: "runs its actions again", moves: false };
+  if (part === "remind") return { ...row, text: "reminder", does: "runs its actions", moves: false };
+  if (part === "stalled_after") return { ...row, text: "stalled", does: "flagged as stalled", moves: false };
+  const text = stage === undefined ? `${written?.text ?? "deadline"} overall` : (written?.text ?? "deadline");
+  if (way.to !== "") return { ...row, text, does: titles(journey)(way.to), moves: true };
+  return stage === undefined
+    ? { ...row, text, does: "Expired", moves: true }
+    : { ...row, text, does: "flagged as overdue", moves: false };
+}
+
+/** When, where and how an execution ended. An outcome that repeats the stage's title is left out. */
+function endedWords(execution: Execution, stage: string, when: string): string {
+  const outcome = titleOf(execution.outcome ?? "");
+  const how = execution.status === Status.COMPLETED ? "Ended" : titleOf(statusWord(execution.status));
+  const ended = `${how} in “${stage}” ${when}.`;
+  return ["", stage, how].includes(outcome) ? ended : `${ended} Outcome: ${outcome.toLowerCase()}.`;
+}
+
+/** The task and outcome that the conditions test, if they test nothing else. */
+function outcomeOf([only, ...others]: readonly ConditionRow[] = []) {
+  const completion = only && others.length === 0 ? completionOf(only.source) : undefined;
+  return completion && "outcome" in completion ? completion : undefined;
+}
+
+/** Undefined if only time leads out of the stage. */
+function waitsFor(ways: readonly WayRow[]): string | undefined {
+  const signals = ways.filter((way) => way.sign === "signal" && !way.closed).map((way) => way.remaining ?? way.text);
+  const conditions = ways
+    .filter((way) => way.sign === "condition")
+    .map((way) => way.conditions.filter((condition) => condition.state !== "met"))
+    .filter((open) => open.length > 0)
+    .map((open, at, all) => {
+      // Several outcomes of one task name it only once.
+      const own = outcomeOf(open);
+      if (own && own.name === outcomeOf(all[at - 1])?.name) return own.outcome;
+      return open.map((condition) => conditionLabel(condition.source, true)).join(" and ");
+    });
+  const parts = [...new Set(signals)];
+  if (parts.length > 0 && conditions.length > 0)
+    return `Waiting for ${list(parts, "or")}, or until ${list(conditions, "or")}.`;
+  if (parts.length > 0) return `Waiting for ${list(parts, "or")}.`;
+  if (conditions.length > 0) return `Waiting until ${list(conditions, "or")}.`;
+  return ways.length === 0
+    ? "This stage has no transitions."
+    : ways.every((way) => way.sign === "hand")
+      ? "Waiting to be moved manually."
+      : undefined;
+}
+
+/** Why nothing happens, in one or two sentences. */
+export function summary(why: WhyResponse, journey: Journey | undefined, today = now()): string {
+  const { execution } = why;
+  if (!execution) return "";
+  const title = titles(journey);
+  if (execution.endedAt !== undefined)
+    return endedWords(execution, title(execution.stage), atTime(execution.endedAt, today));
+  const waiting =
+    execution.waiting > 0
+      ? ` ${execution.waiting} ${execution.waiting === 1 ? "signal is" : "signals are"} queued.`
+      : "";
+  if (execution.status === Status.HELD) {
+    const { actor = "", reason = "" } = execution.hold ?? {};
+    return `Paused${actor && ` by ${actor}`}${reason && `: ${reason.replace(/\.$/, "")}`}. Nothing moves until it is resumed.${waiting}`;
+  }
+  if (execution.journeyState === "held") return `The journey is paused: no one moves until it is activated.${waiting}`;
+  if (execution.journeyState === "dropped")
+    return "The journey is deactivated: signals are dropped until it is activated.";
+  if (why.quota) return `Delayed until the workspace’s daily quota resets or is raised.${waiting}`;
+  const ways = why.ways.filter((way) => !way.stays).map((way) => wayRow(way, journey));
+  const times = [
+    ...ways
+      .filter((way) => way.sign === "time" && way.opensAt !== undefined)
+      .map((way) => ({ at: way.opensAt ?? 0n, to: way.to })),
+    ...why.deadlines
+      .filter((way) => deadlineRow(way, journey).moves)
+      .map((way) => ({ at: way.opensAt ?? 0n, to: way.to && title(way.to) })),
+  ].toSorted((a, b) => (a.at < b.at ? -1 : 1));
+  const next = times[0];
+  const first = waitsFor(ways);
+  if (!next) return first ?? "Waiting for a time delay.";
+  const move = `${next.to === "" ? "leave the journey" : `move to “${next.to}”`} ${atTime(next.at, today)}.`;
+  return first === undefined ? `Due to ${move}` : `${first} Otherwise, they ${move}`;
+}

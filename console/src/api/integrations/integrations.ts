@@ -1,0 +1,8 @@
+// Integrations: applications that are connected from presets.
+export {
+  type Integration,
+  IntegrationParts,
+  Integrations,
+  type Preset,
+  type PresetSignal,
+} from "../generated/sojourn/v1/integrations_pb";

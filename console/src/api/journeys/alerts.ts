@@ -1,0 +1,42 @@
+// Alerts about live journeys, and the pages that show what each is about.
+import type { Route } from "../../address";
+import { type Alert, AlertKind, Alerts } from "../generated/sojourn/v1/alerts_pb";
+import { useRead } from "../core/read";
+import type { Titles } from "./titles";
+
+export * from "../generated/sojourn/v1/alerts_pb";
+
+export const useFiringAlerts = (workspace: string) => useRead(Alerts.method.list, { workspace });
+
+/** The server's title, with the titles of the journey and stage in place of their IDs. */
+export function alertTitle({ kind, subject, title }: Alert, titles: Titles): string {
+  const [journey = "", stage = ""] = subject.split("/");
+  if (kind === AlertKind.STALLED)
+    return `${titles.journey(journey)}: customers are stalled in ${titles.stage(journey, stage)}`;
+  return kind === AlertKind.OVERRIDES ? `${titles.journey(journey)}: customers are often moved manually` : title;
+}
+
+/** The journeys whose stage titles `alertTitle` needs. */
+export const stalledJourneys = (alerts: readonly Alert[]) =>
+  alerts.filter(({ kind }) => kind === AlertKind.STALLED).map(({ subject }) => subject.split("/")[0] ?? "");
+
+/** Where to look into an alert. */
+export function placeOf({ kind, subject }: Alert): Route {
+  const [group = "", name = ""] = subject.split("/");
+  switch (kind) {
+    case AlertKind.STALLED:
+      return { page: "executions", filter: { journey: [group], stage: [name], status: ["active"], stalled: ["yes"] } };
+    case AlertKind.SILENCE:
+      return { page: "catalogue", type: subject };
+    case AlertKind.FAILURES:
+      return group === "endpoint"
+        ? { page: "settings", part: "endpoints", at: name }
+        : { page: "executions", filter: { incident: ["yes"] } };
+    case AlertKind.LATE:
+      return { page: "audiences" };
+    case AlertKind.CEILING:
+    case AlertKind.OVERRIDES:
+    case AlertKind.UNSPECIFIED:
+      return { page: "journey", name: subject };
+  }
+}

@@ -1,0 +1,50 @@
+// A version of a journey, read: its stages with their titles and ways. A version never changes, so it is fetched once.
+import { useQueries } from "@tanstack/react-query";
+import { useMemo } from "react";
+import { type Journey, type Stage, journeyFrom } from "../../document/model";
+import { titleOf } from "../../words/states";
+import { call } from "../core/client";
+import { Journeys } from "../generated/sojourn/v1/journeys_pb";
+
+export interface Version {
+  name: string;
+  version: number;
+}
+
+const keyOf = ({ name, version }: Version) => `${name} ${version}`;
+
+/** Those that are read so far, by name and version. */
+export function useJourneys(workspace: string, versions: readonly Version[]): (wanted: Version) => Journey | undefined {
+  const wanted = useMemo(() => {
+    const all = new Map(versions.filter(({ name }) => name !== "").map((version) => [keyOf(version), version]));
+    return [...all.values()].slice(0, 50);
+  }, [versions]);
+  const answers = useQueries({
+    queries: wanted.map(({ name, version }) => ({
+      queryKey: ["journey text", workspace, name, version],
+      queryFn: async ({ signal }: { signal: AbortSignal }) => {
+        const { values } = await call(Journeys.method.get, { workspace, journey: name, version, values: true }, signal);
+        return journeyFrom(values) ?? null;
+      },
+      staleTime: Number.POSITIVE_INFINITY,
+      refetchInterval: false as const,
+    })),
+  });
+  const found = new Map(wanted.map((version, at) => [keyOf(version), answers[at]?.data ?? undefined]));
+  return (version) => found.get(keyOf(version));
+}
+
+export const stageOf = (journey: Journey | undefined, name: string): Stage | undefined =>
+  journey?.stages.find((stage) => stage.name === name);
+
+export const stageTitle = (journey: Journey | undefined, name: string): string =>
+  stageOf(journey, name)?.title ?? titleOf(name);
+
+/** Looks up the titles of stages in several versions of one journey. */
+export function useStageTitles(workspace: string, name: string, versions: readonly (number | undefined)[]) {
+  const find = useJourneys(
+    workspace,
+    versions.flatMap((version) => (version === undefined ? [] : [{ name, version }])),
+  );
+  return (stage: string, version: number) => stageTitle(find({ name, version }), stage);
+}

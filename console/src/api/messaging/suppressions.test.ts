@@ -1,0 +1,18 @@
+import { create } from "@bufbuild/protobuf";
+import { expect, test } from "vitest";
+import { CustomerConsentSchema, GetCustomerResponseSchema } from "../generated/sojourn/v1/customers_pb";
+import { describeConsent } from "./suppressions";
+
+const label = (times: { unsubscribedAt?: bigint; resubscribedAt?: bigint; phoneOnly?: boolean }) =>
+  describeConsent(create(CustomerConsentSchema, times)).label;
+
+test("consent is labelled as the server reports it", () => {
+  expect(label({})).toBe("No opt-out");
+  expect(label({ resubscribedAt: 4n })).toBe("Resubscribed");
+  expect(label({ unsubscribedAt: 5n, resubscribedAt: 4n })).toBe("Unsubscribed");
+  expect(label({ unsubscribedAt: 5n, phoneOnly: true })).toBe("Unsubscribed from texts");
+});
+
+test("consent is unknown if an older node leaves it out", () => {
+  expect(describeConsent(create(GetCustomerResponseSchema).consent)).toMatchObject({ label: "Unknown", tone: "warn" });
+});

@@ -1,0 +1,33 @@
+// The suppression list and customers' consent.
+import type { CustomerConsent } from "../generated/sojourn/v1/customers_pb";
+import { SuppressionReason } from "../generated/sojourn/v1/suppressions_pb";
+
+export {
+  type ImportSuppressionsResponse,
+  type Suppression,
+  SuppressionReason,
+  Suppressions,
+  type TopicChoice,
+} from "../generated/sojourn/v1/suppressions_pb";
+
+/** `key` is the reason in addresses and files. */
+export const reasons = [
+  { reason: SuppressionReason.UNSUBSCRIBED, key: "unsubscribed", label: "Unsubscribed" },
+  { reason: SuppressionReason.HARD_BOUNCE, key: "hard_bounce", label: "Hard bounce" },
+  { reason: SuppressionReason.COMPLAINT, key: "complaint", label: "Spam complaint" },
+  { reason: SuppressionReason.MANUAL, key: "manual", label: "Blocked manually" },
+] as const;
+
+export const describeReason = (reason: SuppressionReason) => reasons.find((one) => one.reason === reason) ?? reasons[3];
+
+export const describeEntry = ({ reason, topic }: { reason: SuppressionReason; topic: string }) =>
+  topic ? `Unsubscribed from ${topic}` : describeReason(reason).label;
+
+/** Labels the consent that the server reports. A node that cannot tell reports none, which is not permission. */
+export function describeConsent(consent: CustomerConsent | undefined) {
+  if (!consent) return { label: "Unknown", tone: "warn", icon: "warning" } as const;
+  if (consent.phoneOnly) return { label: "Unsubscribed from texts", tone: "warn", icon: "stop" } as const;
+  if (consent.unsubscribedAt !== undefined) return { label: "Unsubscribed", tone: "warn", icon: "stop" } as const;
+  const label = consent.resubscribedAt === undefined ? "No opt-out" : "Resubscribed";
+  return { label, tone: "good", icon: "check" } as const;
+}

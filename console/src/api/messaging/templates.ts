@@ -1,0 +1,10 @@
+// Email templates, the inbox and the contact policy.
+export {
+  type ContactPolicy,
+  type InboxMessage,
+  type PreviewTemplateRequestSchema,
+  type SendTestEmailResponse,
+  type Template,
+  TemplateError_Part as Part,
+  Templates,
+} from "../generated/sojourn/v1/templates_pb";

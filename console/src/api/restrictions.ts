@@ -1,2 +1,0 @@
-// A workspace's allowed senders and destinations.
-export { Restrictions } from "./generated/sojourn/v1/restrictions_pb";

@@ -1,0 +1,1 @@
+export * from "../generated/sojourn/v1/event_logs_pb";

@@ -1,0 +1,42 @@
+// The display names that a workspace has given to its signal types.
+import { useMemo } from "react";
+import type { Journey } from "../../document/model";
+import { titledJourney, withTitles } from "../../document/signal-titles";
+import { call } from "../core/client";
+import { useAnswer } from "../core/read";
+
+/** Returns JSON, so that unchanged titles are an equal value and redraw no canvas. */
+async function readTitles(workspace: string, signal: AbortSignal) {
+  // A canvas does not wait for this service's code.
+  const { Signals } = await import("../generated/sojourn/v1/signals_pb");
+  const { titles } = await call(Signals.method.listTitles, { workspace }, signal);
+  return JSON.stringify(titles.map(({ type, title }) => [type, title]));
+}
+
+function useTitlesByType(workspace: string) {
+  const { data = "[]" } = useAnswer(["signal titles", workspace], (signal) => readTitles(workspace, signal), {
+    every: 60_000,
+  });
+  return useMemo(() => new Map(JSON.parse(data) as [string, string][]), [data]);
+}
+
+export function useSignalTitles(workspace: string) {
+  const byType = useTitlesByType(workspace);
+  return useMemo(
+    () => ({
+      /** A type without a title stays as it is. */
+      of: (type: string) => byType.get(type) ?? type,
+      /** The type that has this title, in any letter case. */
+      typeOf: (title: string) => [...byType].find(([, one]) => one.toLowerCase() === title.toLowerCase())?.[0],
+      /** Replaces the dotted types in a sentence with their titles, in quotation marks. */
+      within: (text: string) => withTitles(text, byType),
+    }),
+    [byType],
+  );
+}
+
+/** The journey with signal titles in its labels. */
+export function useTitledJourney(workspace: string, journey: Journey | undefined) {
+  const byType = useTitlesByType(workspace);
+  return useMemo(() => journey && titledJourney(journey, byType), [journey, byType]);
+}

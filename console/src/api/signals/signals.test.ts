@@ -1,0 +1,28 @@
+import { create } from "@bufbuild/protobuf";
+import { expect, test } from "vitest";
+import { NoMatchSampleSchema, UnmatchedSignalSchema } from "../generated/sojourn/v1/signals_pb";
+import { byType, meant } from "./signals";
+
+test("a misspelled type is recognised, a known or a foreign one is not", () => {
+  const named = ["web.signup", "web.email.confirmed", "crm.lead.lost"];
+  expect(meant("web.sigup", named)).toBe("web.signup");
+  expect(meant("Web.signup", named)).toBe("web.signup");
+  expect(meant("web.signup", named)).toBeUndefined();
+  expect(meant("desk.ticket.closed", named)).toBeUndefined();
+});
+
+test("signals are counted by type, with the stages where they moved nothing", () => {
+  const one = (type: string, stage: string, at: bigint) =>
+    create(UnmatchedSignalSchema, { type, stage, at, journey: "loan", source: "crm" });
+  const nobody = [create(NoMatchSampleSchema, { signal: { type: "a", source: "crm" }, at: 9n })];
+  const rows = byType(
+    [one("a", "applied", 1n), one("b", "applied", 5n), one("b", "live", 4n), one("b", "live", 3n)],
+    nobody,
+  );
+  expect(rows.map(({ type, count, last, nobody: alone }) => [type, count, last, alone])).toEqual([
+    ["b", 3, 5n, false],
+    ["a", 1, 1n, false],
+    ["a", 1, 9n, true],
+  ]);
+  expect(rows[0]?.places).toContainEqual({ journey: "loan", stage: "live", count: 2 });
+});

@@ -1,0 +1,68 @@
+// What signals look like, from those that moved nothing.
+import type { NoMatchSample, UnmatchedSignal } from "../generated/sojourn/v1/signals_pb";
+
+/** The signal with which the console edits attributes. No journey is expected to match it. */
+export const attributeEdit = { source: "console", type: "console.attribute.edited" } as const;
+
+export const isAttributeEdit = ({ signal }: NoMatchSample) =>
+  signal?.source === attributeEdit.source && signal.type === attributeEdit.type;
+
+export interface TypeRow {
+  type: string;
+  source: string;
+  count: number;
+  last: bigint;
+  /** Where customers were when it moved nothing: journey and stage. */
+  places: { journey: string; stage: string; count: number }[];
+  /** It concerned nobody. */
+  nobody: boolean;
+}
+
+/** By type and source, the most frequent first. */
+export function byType(unmatched: readonly UnmatchedSignal[], nobody: readonly NoMatchSample[]): TypeRow[] {
+  const rows = new Map<string, TypeRow>();
+  const rowOf = (type: string, source: string, alone: boolean) => {
+    const key = `${type}\n${source}\n${alone}`;
+    const row = rows.get(key) ?? { type, source, count: 0, last: 0n, places: [], nobody: alone };
+    rows.set(key, row);
+    return row;
+  };
+  for (const { type, source, at, journey, stage } of unmatched) {
+    const row = rowOf(type, source, false);
+    row.count += 1;
+    if (at > row.last) row.last = at;
+    const place = row.places.find((one) => one.journey === journey && one.stage === stage);
+    if (place) place.count += 1;
+    else row.places.push({ journey, stage, count: 1 });
+  }
+  for (const { signal, at } of nobody) {
+    const row = rowOf(signal?.type ?? "", signal?.source ?? "", true);
+    row.count += 1;
+    if (at > row.last) row.last = at;
+  }
+  return [...rows.values()].toSorted((a, b) => b.count - a.count || (a.type < b.type ? -1 : 1));
+}
+
+/** How many letters must change to make one text of the other, as far as that matters here. */
+function distance(a: string, b: string): number {
+  let row = Array.from({ length: b.length + 1 }, (_, at) => at);
+  for (let i = 1; i <= a.length; i += 1) {
+    const next = [i];
+    for (let j = 1; j <= b.length; j += 1) {
+      const same = a[i - 1] === b[j - 1] ? 0 : 1;
+      next.push(Math.min((row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1, (row[j - 1] ?? 0) + same));
+    }
+    row = next;
+  }
+  return row.at(-1) ?? 0;
+}
+
+/** The type that was probably meant: one that journeys name, and that is written almost the same. */
+export function meant(type: string, named: readonly string[]): string | undefined {
+  if (named.includes(type)) return undefined;
+  const small = type.toLowerCase();
+  const near = named
+    .map((name) => ({ name, away: distance(small, name.toLowerCase()) }))
+    .toSorted((a, b) => a.away - b.away)[0];
+  return near && near.away <= Math.max(1, Math.floor(type.length / 6)) ? near.name : undefined;
+}
