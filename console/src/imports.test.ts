@@ -7,14 +7,14 @@ const src = dirname(fileURLToPath(import.meta.url));
 
 // What a folder may import from others. Pages, besides, do not import one another.
 const allowed: Record<string, string[]> = {
-  look: [],
-  words: [],
-  address: ["words"],
-  api: ["words", "address", "document"],
+  styles: [],
+  format: [],
+  routing: ["format"],
+  api: ["format", "routing", "document"],
   document: [],
-  components: ["look", "words", "address", "document"],
-  pages: ["look", "words", "address", "api", "components", "document"],
-  frame: ["look", "words", "address", "api", "components", "pages"],
+  components: ["styles", "format", "routing", "document"],
+  pages: ["styles", "format", "routing", "api", "components", "document"],
+  frame: ["styles", "format", "routing", "api", "components", "pages"],
 };
 
 function files(folder: string): string[] {

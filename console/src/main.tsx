@@ -1,9 +1,9 @@
-import "./look";
+import "./styles";
 import { QueryClientProvider } from "@tanstack/react-query";
 import { StrictMode } from "react";
 import { createRoot } from "react-dom/client";
 import { App } from "./frame/app";
-import { applyLook } from "./look/theme";
+import { applyLook } from "./styles/theme";
 import { installTrustedTypes } from "./trusted";
 import { queries } from "./api";
 

@@ -1,6 +1,6 @@
 // The console as the demo shows it: readable text on the pages that pages.story.ts leaves out, and on every sample canvas.
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { settingsParts } from "../src/address/route";
+import { settingsParts } from "../src/routing/route";
 import { sharedBrowser } from "./browser";
 import { type Sojourn, startDemo } from "./server";
 import { findSmallText } from "./small-text";

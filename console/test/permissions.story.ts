@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { createClient } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { pathViews, type Route, settingsParts, write } from "../src/address/route";
+import { pathViews, type Route, settingsParts, write } from "../src/routing/route";
 import { People } from "../src/api/generated/sojourn/v1/people_pb";
 import { Views } from "../src/api/workspaces/views";
 import { sharedBrowser } from "./browser";

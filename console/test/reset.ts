@@ -1,7 +1,7 @@
 // Runs before each file of unit tests. They share their modules, so one file's settings would otherwise reach the next.
-import { setLoginName } from "../src/words/me";
-import { setNumberLocale } from "../src/words/numbers";
-import { setClock } from "../src/words/times";
+import { setLoginName } from "../src/format/me";
+import { setNumberLocale } from "../src/format/numbers";
+import { setClock } from "../src/format/times";
 
 setClock({});
 setNumberLocale(undefined);

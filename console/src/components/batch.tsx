@@ -1,8 +1,8 @@
 // The same for one or several: each with an id of its own, so that those without an answer can be asked for again.
 import { type ReactNode, useRef, useState } from "react";
-import { newId } from "../words/ids";
-import { many } from "../words/numbers";
-import { Failed, type ApiError } from "../words/api-error";
+import { newId } from "../format/ids";
+import { many } from "../format/numbers";
+import { Failed, type ApiError } from "../format/api-error";
 import style from "./batch.module.css";
 
 /** How many at most: one call each. */

@@ -1,5 +1,5 @@
 import type { ButtonHTMLAttributes, Ref } from "react";
-import { useCan } from "../address/access";
+import { useCan } from "../routing/access";
 import style from "./button.module.css";
 import { Icon, type IconName } from "./icon";
 

@@ -1,5 +1,5 @@
 // Shows which columns of a file are read as consent, and takes the user's answers in the form of `--consent`.
-import { sentence } from "../words/states";
+import { sentence } from "../format/states";
 import { SelectField } from "./field";
 import { Notice } from "./notice";
 import style from "./consent-columns.module.css";

@@ -1,6 +1,6 @@
 // A native dialog: it keeps the focus inside, Escape closes it, and the focus goes back to where it was.
 import { type ReactNode, useEffect, useId, useRef } from "react";
-import { list } from "../words/numbers";
+import { list } from "../format/numbers";
 import { announce } from "./announce";
 import { Button, IconButton } from "./button";
 import style from "./dialog.module.css";

@@ -1,8 +1,8 @@
 // Table cells that summarise a journey: where its customers are, its recent entries and its conversion rate.
-import { Link, type Route } from "../address";
+import { Link, type Route } from "../routing";
 import { SegmentBar, Sparkline } from "./chart/small";
-import { many, number, percent } from "../words/numbers";
-import { titleOf } from "../words/states";
+import { many, number, percent } from "../format/numbers";
+import { titleOf } from "../format/states";
 import style from "./journey-cells.module.css";
 import { Quiet, Spoken } from "./text";
 

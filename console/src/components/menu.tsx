@@ -1,6 +1,6 @@
 // Menus and pickers for toolbars and table rows. Forms use native selects (`SelectField`).
 import { type ReactNode, useEffect, useSyncExternalStore } from "react";
-import { needsOf, type Route, usePermissions } from "../address";
+import { needsOf, type Route, usePermissions } from "../routing";
 import { buttonClass, iconButtonClass } from "./button";
 import { Icon, type IconName } from "./icon";
 import style from "./menu.module.css";

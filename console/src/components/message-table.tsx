@@ -1,6 +1,6 @@
 // A page of message records, with what happened to each.
-import type { Identifier } from "../address";
-import { titleOf } from "../words/states";
+import type { Identifier } from "../routing";
+import { titleOf } from "../format/states";
 import { type Column, Empty, Pager, Quiet, Table, Tag, Time, type usePager } from ".";
 import type { Tone } from "./text";
 

@@ -1,9 +1,9 @@
 // The choices and the plan of a migration, for the dialogs that publish, restore and migrate a version.
 import { inPlainWords } from "../document/sentences";
-import type { ApiError } from "../words/api-error";
-import { list, many, number } from "../words/numbers";
+import type { ApiError } from "../format/api-error";
+import { list, many, number } from "../format/numbers";
 import { parsePlace } from "../document/place";
-import { sentence } from "../words/states";
+import { sentence } from "../format/states";
 import { Check, SelectField } from "./field";
 import style from "./migration.module.css";
 import { Notice } from "./notice";

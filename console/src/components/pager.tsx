@@ -1,6 +1,6 @@
 // Previous and Next for lists that the server returns one page at a time.
 import { type ReactNode, useState } from "react";
-import { number } from "../words/numbers";
+import { number } from "../format/numbers";
 import { Button } from "./button";
 import style from "./table.module.css";
 

@@ -1,6 +1,6 @@
 // Areas of a page, and their empty, loading and error states.
 import { type ReactNode, useId } from "react";
-import type { ApiError } from "../words/api-error";
+import type { ApiError } from "../format/api-error";
 import { Button } from "./button";
 import { Icon, type IconName } from "./icon";
 import style from "./panel.module.css";

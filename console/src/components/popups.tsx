@@ -3,7 +3,7 @@ import { CSPProvider } from "@base-ui/react/csp-provider";
 import { Menu } from "@base-ui/react/menu";
 import { Select } from "@base-ui/react/select";
 import { type ReactNode, useCallback, useState } from "react";
-import { Link } from "../address";
+import { Link } from "../routing";
 import { Icon } from "./icon";
 import type { MenuItem, PickerOption } from "./menu";
 import style from "./menu.module.css";

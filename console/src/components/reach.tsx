@@ -1,7 +1,7 @@
 // Whom a broadcast or an enrolment would reach, and the ceiling that it is confirmed with.
 import { useState } from "react";
 import { proposeCeiling } from "../document/ceilings";
-import { many, number } from "../words/numbers";
+import { many, number } from "../format/numbers";
 import { TextField } from "./field";
 import style from "./reach.module.css";
 

@@ -1,5 +1,5 @@
 // The navigation that the two lists of Records share.
-import { go, Link, type Route, usePermissions } from "../address";
+import { go, Link, type Route, usePermissions } from "../routing";
 import { buttonClass } from "./button";
 import { Choice } from "./field";
 

@@ -1,10 +1,10 @@
 // A form's field for a secret: a value to store, or a secret that is already stored, in a file or in a variable.
 import type { ComponentProps } from "react";
-import type { SecretDraft, SecretSource } from "../words/secret-draft";
+import type { SecretDraft, SecretSource } from "../format/secret-draft";
 import { SelectField, TextArea, TextField } from "./field";
 import style from "./secret-field.module.css";
 
-export { draftOf, hasSecret, type SecretDraft } from "../words/secret-draft";
+export { draftOf, hasSecret, type SecretDraft } from "../format/secret-draft";
 
 /** The part of `useSecretFields` that a field needs. */
 interface Secrets {

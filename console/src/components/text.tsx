@@ -1,6 +1,6 @@
 // Small texts with a meaning: states, times, commands.
 import { type ReactNode, useEffect, useState } from "react";
-import { clockTime, exact, toDate, when } from "../words/times";
+import { clockTime, exact, toDate, when } from "../format/times";
 import { Button } from "./button";
 import { Icon, type IconName } from "./icon";
 import style from "./text.module.css";

@@ -1,6 +1,6 @@
 // Who does something by hand, and why. The name is asked for once.
 import { type ReactNode, useState } from "react";
-import { myName, setMyName } from "../words/me";
+import { myName, setMyName } from "../format/me";
 import { TextArea, TextField } from "./field";
 
 export interface Who {

@@ -1,6 +1,6 @@
 import { useMutation } from "@tanstack/react-query";
 import { type FormEvent, useRef } from "react";
-import { type ApiError, Failed } from "../words/api-error";
+import { type ApiError, Failed } from "../format/api-error";
 
 export interface Write<Input, Output> {
   /** Starts the write, unless one is in progress. */

@@ -1,9 +1,9 @@
 import { useId, useRef } from "react";
-import { Link } from "../address";
+import { Link } from "../routing";
 import { toApiError } from "../api";
 import { logOut, useSession } from "../api/access/session";
 import { Button, ErrorBox, Icon, Quiet, useWrite } from "../components";
-import { myName } from "../words/me";
+import { myName } from "../format/me";
 import style from "./account-menu.module.css";
 
 export function AccountMenu() {

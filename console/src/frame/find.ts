@@ -1,8 +1,8 @@
 // What a text in the search box may mean, the most likely first.
-import type { Identifier, Route } from "../address";
+import type { Identifier, Route } from "../routing";
 import type { IconName } from "../components";
-import { many } from "../words/numbers";
-import { journeyTitle } from "../words/states";
+import { many } from "../format/numbers";
+import { journeyTitle } from "../format/states";
 
 export interface Found {
   to: Route;

@@ -1,8 +1,8 @@
 import { Component, type ReactNode, Suspense, useEffect, useRef, useState } from "react";
-import { needsOf, useCan, useRoute, write } from "../address";
+import { needsOf, useCan, useRoute, write } from "../routing";
 import { Announcer, Button, ErrorBox, IconButton, Waiting } from "../components";
-import { clockSeconds, clockTime, micros } from "../words/times";
-import { refusal } from "../words/api-error";
+import { clockSeconds, clockTime, micros } from "../format/times";
+import { refusal } from "../format/api-error";
 import { useConnection } from "../api";
 import { useIsSample } from "../api/journeys/sample";
 import { AccountMenu } from "./account-menu";

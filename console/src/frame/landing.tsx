@@ -1,6 +1,6 @@
 // Chooses the workspace for an address that names none.
 import { type ReactNode, useEffect, useState } from "react";
-import { assumeWorkspace, defaultWorkspace, go, useRoute } from "../address";
+import { assumeWorkspace, defaultWorkspace, go, useRoute } from "../routing";
 import { useSession } from "../api/access/session";
 import { useWorkspaces, WorkspaceState } from "../api/workspaces/workspaces";
 

@@ -1,5 +1,5 @@
 import { useId } from "react";
-import { Link, needsOf, type Route, usePermissions, useRoute } from "../address";
+import { Link, needsOf, type Route, usePermissions, useRoute } from "../routing";
 import { useRead } from "../api";
 import { Templates } from "../api/messaging/templates";
 import { Icon, type IconName, Spoken } from "../components";

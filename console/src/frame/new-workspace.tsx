@@ -5,8 +5,8 @@ import { Check, Decision, TextField } from "../components";
 import { RecordingCheck } from "../components/recording-check";
 import { bind } from "../components/submit";
 import { TimeZoneField } from "../components/time-zone-field";
-import { myName } from "../words/me";
-import { zoneName } from "../words/times";
+import { myName } from "../format/me";
+import { zoneName } from "../format/times";
 
 const validName = /^[a-z][a-z0-9_-]{0,63}$/;
 

@@ -1,6 +1,6 @@
 // Which page an address shows. Each is loaded when it is first opened.
 import { type ComponentType, createElement, lazy, useState } from "react";
-import type { Route, WorkspaceRoute } from "../address";
+import type { Route, WorkspaceRoute } from "../routing";
 
 type PageOf<P extends Route["page"]> = ComponentType<{ place: Extract<WorkspaceRoute, { page: P }> }>;
 export type AnyPage = ComponentType<{ place: WorkspaceRoute }>;

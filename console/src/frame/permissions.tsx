@@ -1,6 +1,6 @@
 // Gives the pages the user's permissions in the current workspace.
 import { type ReactNode, useCallback } from "react";
-import { type Can, CanContext, needsOf, useRoute, type WorkspaceRoute } from "../address";
+import { type Can, CanContext, needsOf, useRoute, type WorkspaceRoute } from "../routing";
 import { useSession } from "../api/access/session";
 import { Empty, Page, Panel } from "../components";
 

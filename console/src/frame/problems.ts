@@ -1,6 +1,6 @@
 // Where the navigation shows a red dot, and why.
-import type { Route } from "../address";
-import { many } from "../words/numbers";
+import type { Route } from "../routing";
+import { many } from "../format/numbers";
 import { Cluster, problemsOf, useCount, useRead } from "../api";
 import { useFiringAlerts } from "../api/journeys/alerts";
 

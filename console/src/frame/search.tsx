@@ -1,5 +1,5 @@
 import { type KeyboardEvent, useId, useLayoutEffect, useMemo, useRef, useState } from "react";
-import { go, needsOf, usePermissions, useRoute } from "../address";
+import { go, needsOf, usePermissions, useRoute } from "../routing";
 import { Icon, Spoken } from "../components";
 import { Executions, Journeys, matching, useAnswer, useFound, useRead } from "../api";
 import { useJourneys } from "../api/journeys/journey";

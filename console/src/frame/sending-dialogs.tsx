@@ -12,8 +12,8 @@ import {
   waitingIn,
 } from "../api/messaging/sending";
 import { Decision, ErrorBox, SelectField, Table, TextField, useWho, Waiting } from "../components";
-import { number } from "../words/numbers";
-import { titleOf } from "../words/states";
+import { number } from "../format/numbers";
+import { titleOf } from "../format/states";
 
 const placeOf = (scope: string) => (scope === CLUSTER ? "all workspaces" : "this workspace");
 

@@ -1,11 +1,11 @@
 // The button that pauses outgoing messages, and the banner that every page shows during a pause.
 import { lazy, Suspense, useState } from "react";
 import { createPortal } from "react-dom";
-import { useCan, useRoute } from "../address";
+import { useCan, useRoute } from "../routing";
 import { CLUSTER, type SendingPause, useSending, waitingIn } from "../api/messaging/sending";
 import { Button, Icon } from "../components";
-import { many } from "../words/numbers";
-import { moment } from "../words/times";
+import { many } from "../format/numbers";
+import { moment } from "../format/times";
 import style from "./sending.module.css";
 
 const dialogs = () => import("./sending-dialogs");

@@ -1,9 +1,9 @@
 // The dialogs that save the current view and delete a saved one.
 import { useState } from "react";
 import { Decision, TextField } from "../components";
-import { myName } from "../words/me";
-import { when } from "../words/times";
-import { Failed, refusal } from "../words/api-error";
+import { myName } from "../format/me";
+import { when } from "../format/times";
+import { Failed, refusal } from "../format/api-error";
 import { change, refreshAll } from "../api";
 import { useViews, type View, Views } from "../api/workspaces/views";
 

@@ -1,6 +1,6 @@
 // Saved views: in the navigation, and the button that saves one.
 import { useState } from "react";
-import { Link, needsOf, usePermissions, useRoute } from "../address";
+import { Link, needsOf, usePermissions, useRoute } from "../routing";
 import { Icon, IconButton } from "../components";
 import { useAnswer } from "../api";
 import { addressOf, placeOf, useViews } from "../api/workspaces/views";

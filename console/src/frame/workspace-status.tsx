@@ -1,10 +1,10 @@
 // Marks a sandbox, warns about the current workspace's quotas, and replaces its pages if it is deleted or not accessible.
 import { lazy, type ReactNode } from "react";
-import { Link, useRoute } from "../address";
+import { Link, useRoute } from "../routing";
 import { useSession } from "../api/access/session";
 import { QUOTAS, useWorkspace, WorkspaceState } from "../api/workspaces/workspaces";
 import { Notice } from "../components";
-import { percent } from "../words/numbers";
+import { percent } from "../format/numbers";
 import style from "./frame.module.css";
 
 const Unavailable = lazy(() => import("./workspace-unavailable"));

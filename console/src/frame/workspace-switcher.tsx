@@ -1,5 +1,5 @@
 import { lazy, Suspense, useId, useRef, useState } from "react";
-import { go, type Route, useRoute } from "../address";
+import { go, type Route, useRoute } from "../routing";
 import { useSession } from "../api/access/session";
 import { titleOf, useWorkspaces, type Workspace, WorkspaceState } from "../api/workspaces/workspaces";
 import { Icon, Quiet, SearchField, ErrorBox } from "../components";

@@ -2,8 +2,8 @@ import { change, refreshAll } from "../api";
 import { useSession } from "../api/access/session";
 import { titleOf, type Workspace, Workspaces, WorkspaceState } from "../api/workspaces/workspaces";
 import { Button, Empty, ErrorBox, Page, Panel, useWrite } from "../components";
-import { myName } from "../words/me";
-import { moment, now } from "../words/times";
+import { myName } from "../format/me";
+import { moment, now } from "../format/times";
 
 function Deleted({ workspace }: { workspace: Workspace }) {
   const { name, state, eraseAt = 0n } = workspace;

@@ -2,7 +2,7 @@
 // Those requests fail here instead of being sent, so they are not recorded as refused calls.
 import type { DescMethod } from "@bufbuild/protobuf";
 
-export { useCan } from "../../address/access";
+export { useCan } from "../../routing/access";
 
 /** `can.test.ts` compares this with the server's table. */
 export const reads: Record<string, string> = {

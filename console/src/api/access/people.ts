@@ -1,5 +1,5 @@
 // People, their profiles and their logins.
-import { titleOf } from "../../words/states";
+import { titleOf } from "../../format/states";
 
 export * from "../generated/sojourn/v1/people_pb";
 

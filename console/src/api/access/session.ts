@@ -1,8 +1,8 @@
 // Who is using the console, and what they may do.
 import { Code, ConnectError } from "@connectrpc/connect";
 import { createContext, useContext } from "react";
-import { applyFormats, browserFormats } from "../../words/formats";
-import { setLoginName } from "../../words/me";
+import { applyFormats, browserFormats } from "../../format/formats";
+import { setLoginName } from "../../format/me";
 import { setPermissions } from "./can";
 import { call } from "../core/client";
 import { Access, CallerKind } from "../generated/sojourn/v1/access_pb";

@@ -1,7 +1,7 @@
 // Entries, exits and emails by day in the user's time zone. The server keeps these counts, so reading them scans nothing.
-import { many } from "../../words/numbers";
-import { broadcastOf } from "../../words/states";
-import { moment, zoneName } from "../../words/times";
+import { many } from "../../format/numbers";
+import { broadcastOf } from "../../format/states";
+import { moment, zoneName } from "../../format/times";
 import type { DailyCounts, DailyPeriod, GetDailyCountsResponse } from "../generated/sojourn/v1/days_pb";
 import { Journeys } from "../generated/sojourn/v1/journeys_pb";
 import { useRead } from "../core/read";

@@ -1,5 +1,5 @@
 // Dashboards and their computed cards. docs/analytics.md describes the keys.
-import type { Where } from "../../address/conditions";
+import type { Where } from "../../routing/conditions";
 import { call } from "../core/client";
 import { type Dashboard, Dashboards } from "../generated/sojourn/v1/dashboards_pb";
 import { type AskOptions, keyOf, queries, useAnswer, useRead } from "../core/read";
@@ -14,7 +14,7 @@ export type Metric =
 export type Compare = "none" | "previous" | "year";
 export type Unit = "percent" | "duration" | { currency?: string; suffix?: string; decimals?: number };
 
-export type { Operators, Wanted, Where } from "../../address/conditions";
+export type { Operators, Wanted, Where } from "../../routing/conditions";
 
 type Activities = string | readonly string[];
 /** An event of a funnel or cohort. */

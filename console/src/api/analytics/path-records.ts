@@ -1,6 +1,6 @@
 // Every row of a list of paths, for saving it as a file.
 import { Code, ConnectError } from "@connectrpc/connect";
-import { Failed } from "../../words/api-error";
+import { Failed } from "../../format/api-error";
 import { call } from "../core/client";
 import { toApiError } from "../core/errors";
 import { Paths } from "../generated/sojourn/v1/paths_pb";

@@ -1,6 +1,6 @@
 // Requests Path Finder reports. Their types are generated into path-reports.ts, and docs/paths.md explains them.
-import { conditionOf, conditionsOf, rangeOf, thisHour } from "../../address/conditions";
-import { isUnfinished, whereOf } from "../../address/conditions";
+import { conditionOf, conditionsOf, rangeOf, thisHour } from "../../routing/conditions";
+import { isUnfinished, whereOf } from "../../routing/conditions";
 import { call } from "../core/client";
 import { Paths } from "../generated/sojourn/v1/paths_pb";
 import type { Reports } from "../path-reports";

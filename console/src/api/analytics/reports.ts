@@ -3,7 +3,7 @@ import { useQueries } from "@tanstack/react-query";
 import { call } from "../core/client";
 import { Journeys, type ReportResponse, type StageReport } from "../generated/sojourn/v1/journeys_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";
-import { rate } from "../../words/numbers";
+import { rate } from "../../format/numbers";
 import { statusWord } from "../executions/list";
 import { keyOf } from "../core/read";
 

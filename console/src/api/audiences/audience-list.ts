@@ -1,6 +1,6 @@
 // A workspace's audiences. Pages that only offer them as choices don't wait for this service's code.
 import { useMemo } from "react";
-import { titleOf } from "../../words/states";
+import { titleOf } from "../../format/states";
 import { call } from "../core/client";
 import { useAnswer } from "../core/read";
 

@@ -8,7 +8,7 @@ import type {
 } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { createGrpcWebTransport } from "@connectrpc/connect-web";
-import { Failed } from "../../words/api-error";
+import { Failed } from "../../format/api-error";
 import { missingPermission } from "../access/can";
 import { heard, silent } from "./connection";
 import { toApiError } from "./errors";

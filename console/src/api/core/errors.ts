@@ -1,7 +1,7 @@
 // Errors of the server, as sentences. Their details are google.rpc messages; the three that the server sends are read here.
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { type ApiError, Failed, refusal } from "../../words/api-error";
+import { type ApiError, Failed, refusal } from "../../format/api-error";
 
 interface Details {
   reason?: string;

@@ -10,7 +10,7 @@ import {
 import { Code, ConnectError } from "@connectrpc/connect";
 import { QueryClient, useQuery } from "@tanstack/react-query";
 import { useMemo } from "react";
-import type { ApiError } from "../../words/api-error";
+import type { ApiError } from "../../format/api-error";
 import { call } from "./client";
 import { toApiError } from "./errors";
 

@@ -1,5 +1,5 @@
 // Values of facts, variables and attributes, as people read them.
-import { moment, span } from "../../words/times";
+import { moment, span } from "../../format/times";
 import type { Value } from "../generated/sojourn/v1/types_pb";
 
 function plain(value: Value | undefined): unknown {

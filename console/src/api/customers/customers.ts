@@ -1,6 +1,6 @@
 // Customers by any of their identifiers, also while one is still being typed.
 import { useEffect, useState } from "react";
-import type { Identifier } from "../../address";
+import type { Identifier } from "../../routing";
 import { call } from "../core/client";
 import { toApiError } from "../core/errors";
 import {

@@ -1,7 +1,7 @@
 // Downloads of customer lists, which the server authorises and audits before their pages are read.
 import { call } from "../core/client";
 import { toApiError } from "../core/errors";
-import { Failed } from "../../words/api-error";
+import { Failed } from "../../format/api-error";
 import { DownloadList, Downloads } from "../generated/sojourn/v1/downloads_pb";
 
 export { Downloads };

@@ -1,5 +1,5 @@
 // Exports and erasures of customers.
-import type { Identifier } from "../../address";
+import type { Identifier } from "../../routing";
 import { call } from "../core/client";
 import { type FoundRecord, Privacy } from "../generated/sojourn/v1/privacy_pb";
 import { collect } from "../core/pages";

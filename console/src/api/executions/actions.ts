@@ -1,5 +1,5 @@
 // Actions, described for timelines and dialogs.
-import { titleOf } from "../../words/states";
+import { titleOf } from "../../format/states";
 import type { Action } from "../generated/sojourn/v1/types_pb";
 import { readJson } from "../core/values";
 

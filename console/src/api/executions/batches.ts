@@ -1,7 +1,7 @@
 // Batches, which apply one operation to every record that matches a filter.
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Failed, refusal } from "../../words/api-error";
-import { broadcastTitle, titleOf } from "../../words/states";
+import { Failed, refusal } from "../../format/api-error";
+import { broadcastTitle, titleOf } from "../../format/states";
 import { call, change } from "../core/client";
 import {
   type Batch,

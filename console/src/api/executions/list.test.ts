@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { beforeAll, expect, test } from "vitest";
-import { micros, setClock } from "../../words/times";
+import { micros, setClock } from "../../format/times";
 import { ExecutionSchema } from "../generated/sojourn/v1/executions_pb";
 import { Status, TimerKind } from "../generated/sojourn/v1/types_pb";
 import { dueOf, requestOf } from "./list";

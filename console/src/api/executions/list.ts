@@ -1,7 +1,7 @@
 // Executions by a filter: the server looks for them, orders and counts them.
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { Filter, Order } from "../../address/filter";
-import { readSpan } from "../../words/spans";
+import type { Filter, Order } from "../../routing/filter";
+import { readSpan } from "../../format/spans";
 import { call } from "../core/client";
 import { toApiError } from "../core/errors";
 import {

@@ -1,5 +1,5 @@
 // Tasks of people: what is done with them, and what somebody else did with them meanwhile.
-import { Failed } from "../../words/api-error";
+import { Failed } from "../../format/api-error";
 import { call, change } from "../core/client";
 import { type Execution, Executions, type OwedInfo } from "../generated/sojourn/v1/executions_pb";
 import { type Task, Tasks } from "../generated/sojourn/v1/tasks_pb";

@@ -1,6 +1,6 @@
 // The timeline as support staff read it: one line for each signal, move and message, without the bookkeeping.
-import { ENROLLED } from "../../words/notices";
-import { broadcastOf } from "../../words/states";
+import { ENROLLED } from "../../format/notices";
+import { broadcastOf } from "../../format/states";
 import { subjectOf } from "./actions";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import type { MessageRecord } from "../generated/sojourn/v1/message_events_pb";

@@ -1,6 +1,6 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { beforeAll, expect, test } from "vitest";
-import { micros, setClock } from "../../words/times";
+import { micros, setClock } from "../../format/times";
 import { type TimelineEntry, TimelineEntrySchema } from "../generated/sojourn/v1/executions_pb";
 import { MessageRecordSchema } from "../generated/sojourn/v1/message_events_pb";
 import { Status } from "../generated/sojourn/v1/types_pb";

@@ -1,11 +1,11 @@
 // What happened, as people tell it: newest first, by day, a cause and its effects as one entry, the attempts of an action
 // as one line.
 import type { Journey } from "../../document";
-import { list, many } from "../../words/numbers";
+import { list, many } from "../../format/numbers";
 import { isProgressNote, parsePlace } from "../../document/place";
 import { placeWords } from "../../document/place-words";
-import { titleOf } from "../../words/states";
-import { at as atTime, dayKey } from "../../words/times";
+import { titleOf } from "../../format/states";
+import { at as atTime, dayKey } from "../../format/times";
 import type { ExecutionEvents, TimelineEntry } from "../generated/sojourn/v1/executions_pb";
 import { type Event, Status } from "../generated/sojourn/v1/types_pb";
 import { type ActionLabels, actionName, describeAction } from "./actions";

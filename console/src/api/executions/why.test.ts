@@ -3,7 +3,7 @@ import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { beforeAll, expect, test } from "vitest";
 import { type Journey, read } from "../../document";
 import { Condition_State, ExecutionSchema, Status, Way_State, type WhyResponse, WhyResponseSchema } from "..";
-import { micros, setClock } from "../../words/times";
+import { micros, setClock } from "../../format/times";
 import { deadlineRow, summary, wayRow } from "./why";
 
 beforeAll(() => setClock({ locale: "en-GB", zone: "Europe/Amsterdam" }));

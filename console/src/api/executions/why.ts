@@ -2,10 +2,10 @@
 import { conditionLabel } from "../../document/labels";
 import { type Journey, pathOf, within } from "../../document/model";
 import { completionOf } from "../../document/results";
-import { list } from "../../words/numbers";
+import { list } from "../../format/numbers";
 import { parsePlace } from "../../document/place";
-import { titleOf } from "../../words/states";
-import { at as atTime, now } from "../../words/times";
+import { titleOf } from "../../format/states";
+import { at as atTime, now } from "../../format/times";
 import {
   type Condition,
   Condition_State,

@@ -1,6 +1,6 @@
 // Stored secrets. Their values can be written, but never read.
 import { useRef } from "react";
-import { nameFor, type SecretDraft, type SecretSource, STORED } from "../../words/secret-draft";
+import { nameFor, type SecretDraft, type SecretSource, STORED } from "../../format/secret-draft";
 import { call, change, useRead } from "..";
 import { Secrets } from "../generated/sojourn/v1/secrets_pb";
 import { useSession } from "../access/session";

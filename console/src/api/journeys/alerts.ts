@@ -1,5 +1,5 @@
 // Alerts about live journeys, and the pages that show what each is about.
-import type { Route } from "../../address";
+import type { Route } from "../../routing";
 import { type Alert, AlertKind, Alerts } from "../generated/sojourn/v1/alerts_pb";
 import { useRead } from "../core/read";
 import type { Titles } from "./titles";

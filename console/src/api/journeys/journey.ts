@@ -2,7 +2,7 @@
 import { useQueries } from "@tanstack/react-query";
 import { useMemo } from "react";
 import { type Journey, type Stage, journeyFrom } from "../../document/model";
-import { titleOf } from "../../words/states";
+import { titleOf } from "../../format/states";
 import { call } from "../core/client";
 import { Journeys } from "../generated/sojourn/v1/journeys_pb";
 

@@ -1,7 +1,7 @@
 // A migration of the customers in progress: the user's choices, their plan, and the batch that carries it out.
 import { useRef, useState } from "react";
-import { Failed } from "../../words/api-error";
-import { newId } from "../../words/ids";
+import { Failed } from "../../format/api-error";
+import { newId } from "../../format/ids";
 import { startBatch } from "../executions/batches";
 import { useCan } from "../access/can";
 import { call } from "../core/client";

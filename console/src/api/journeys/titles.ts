@@ -1,6 +1,6 @@
 // Display names of journeys and stages, for pages that only have their IDs.
 import { useMemo } from "react";
-import { journeyTitle } from "../../words/states";
+import { journeyTitle } from "../../format/states";
 import { Journeys } from "../generated/sojourn/v1/journeys_pb";
 import { stageTitle, useJourneys } from "./journey";
 import { useRead } from "../core/read";

@@ -1,6 +1,6 @@
 // The message records of a customer or a broadcast.
-import type { Identifier } from "../../address";
-import { titleOf } from "../../words/states";
+import type { Identifier } from "../../routing";
+import { titleOf } from "../../format/states";
 import { call } from "../core/client";
 import { Customers } from "../generated/sojourn/v1/customers_pb";
 import { type MessageRecord, MessageStatus } from "../generated/sojourn/v1/message_events_pb";

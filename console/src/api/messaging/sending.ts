@@ -1,6 +1,6 @@
 // Pauses of outgoing messages. A scope is the name of a workspace, or `CLUSTER`.
-import { Failed, refusal } from "../../words/api-error";
-import { many } from "../../words/numbers";
+import { Failed, refusal } from "../../format/api-error";
+import { many } from "../../format/numbers";
 import { call, change } from "../core/client";
 import { Sending, type SendingPause, type SendingStatus } from "../generated/sojourn/v1/sending_pb";
 import { type AskOptions, refreshAll, useAnswer } from "../core/read";

@@ -1,5 +1,5 @@
 // Views that people saved under a name, for all who work in a workspace: any page with its filters, order and selection.
-import { type WorkspaceRoute, read, write } from "../../address";
+import { type WorkspaceRoute, read, write } from "../../routing";
 import { type View, Views } from "../generated/sojourn/v1/views_pb";
 import { useRead } from "../core/read";
 

@@ -1,6 +1,6 @@
 // What line and bar charts share: their props, their axes, and links from marks to records.
 import { type ReactNode, useLayoutEffect, useRef, useState } from "react";
-import { Link, needsOf, type Route, usePermissions } from "../../address";
+import { Link, needsOf, type Route, usePermissions } from "../../routing";
 import style from "./chart.module.css";
 
 export interface Series {

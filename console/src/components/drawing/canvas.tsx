@@ -13,7 +13,7 @@ import {
 } from "react";
 import type { Stage } from "../../document";
 import { took } from "./figures";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import { Icon } from "../icon";
 import { Waiting } from "../text";
 import { Arrows } from "./arrows";

@@ -3,7 +3,7 @@ import { Handle, type Node, type NodeProps, Position, useUpdateNodeInternals } f
 import { type CSSProperties, createContext, memo, useContext, useEffect } from "react";
 import type { Action, Path } from "../../document";
 import type { ActionKind } from "../../document/actions";
-import { compact, number, percent } from "../../words/numbers";
+import { compact, number, percent } from "../../format/numbers";
 import { Icon, type IconName } from "../icon";
 import counting from "./counts.module.css";
 import style from "./drawing.module.css";

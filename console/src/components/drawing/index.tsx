@@ -2,7 +2,7 @@
 import { lazy, Suspense, useCallback, useState } from "react";
 import { titleOf } from "../../document/labels";
 import type { Entry, Rule } from "../../document/model";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import { Icon } from "../icon";
 import { Waiting } from "../text";
 import { Canvas } from "./canvas";

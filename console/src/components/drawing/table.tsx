@@ -1,7 +1,7 @@
 // The same as the drawing, as a table: a row for each stage and way.
 import type { Stage, Way } from "../../document";
 import { took } from "./figures";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import { Icon } from "../icon";
 import { type Column, Table } from "../table";
 import { Tag } from "../text";

@@ -1,5 +1,5 @@
 import type { Action, Trigger } from "../../document";
-import { decimal, number } from "../../words/numbers";
+import { decimal, number } from "../../format/numbers";
 import type { IconName } from "../icon";
 import type { MessageCounts } from "./types";
 

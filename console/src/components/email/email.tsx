@@ -1,6 +1,6 @@
 // A rendered email: its headers, and its HTML or plain-text part.
 import { Fragment, useEffect, useState } from "react";
-import { many } from "../../words/numbers";
+import { many } from "../../format/numbers";
 import { Choice } from "../field";
 import { Quiet } from "../text";
 import style from "./email.module.css";

@@ -1,6 +1,6 @@
 // The alerts that are firing or have recently resolved, and their settings.
 import { useState } from "react";
-import { go, Link, useRoute, type WorkspaceRoute } from "../../address";
+import { go, Link, useRoute, type WorkspaceRoute } from "../../routing";
 import {
   AsCommand,
   Button,

@@ -1,8 +1,8 @@
 // When alerts fire: the rules, the delays, and the signal types that are watched.
 import { useState } from "react";
 import { Button, type Column, Panel, Quiet, Table, Tag, Time } from "../../components";
-import { many } from "../../words/numbers";
-import { span } from "../../words/times";
+import { many } from "../../format/numbers";
+import { span } from "../../format/times";
 import { AlertKind, type AlertRule, type WatchedSignal } from "../../api/journeys/alerts";
 import style from "./alerts.module.css";
 import { useSignalTitles } from "../../api/signals/signal-titles";

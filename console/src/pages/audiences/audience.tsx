@@ -1,6 +1,6 @@
 // One audience: its definition, its members, and what can be done with them.
 import { useState } from "react";
-import { go, Link, useCan, type WorkspaceRoute } from "../../address";
+import { go, Link, useCan, type WorkspaceRoute } from "../../routing";
 import { change, refreshAll, useRead } from "../../api";
 import { audienceTitle } from "../../api/audiences/audience-list";
 import { type Audience, Audiences } from "../../api/audiences/audiences";
@@ -8,9 +8,9 @@ import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitles } from "../../api/journeys/titles";
 import { AsCommand, Button, buttonClass, Decision, Menu, Page, Panel, Shown, Time, useWho } from "../../components";
 import { audienceLabel } from "../../document/measure";
-import { many } from "../../words/numbers";
-import { titleOf } from "../../words/states";
-import { span } from "../../words/times";
+import { many } from "../../format/numbers";
+import { titleOf } from "../../format/states";
+import { span } from "../../format/times";
 import style from "./audiences.module.css";
 import { Members } from "./members";
 import { StartJourney } from "./start-journey";

@@ -1,12 +1,12 @@
 // A workspace's audiences.
-import { Link, type WorkspaceRoute } from "../../address";
+import { Link, type WorkspaceRoute } from "../../routing";
 import { audienceTitle, useAudiences } from "../../api/audiences/audience-list";
 import type { Audience } from "../../api/audiences/audiences";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { useTitles } from "../../api/journeys/titles";
 import { AsCommand, buttonClass, type Column, Empty, Page, Panel, Quiet, Shown, Table, Time } from "../../components";
 import { audienceLabel } from "../../document/measure";
-import { many, number } from "../../words/numbers";
+import { many, number } from "../../format/numbers";
 import style from "./audiences.module.css";
 import { Computing, Incomplete, isReady, UsedBy } from "./status";
 

@@ -1,6 +1,6 @@
 // The editor of an audience, as a form or as YAML, with a live preview beside it.
 import { lazy, Suspense, useId, useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import { call, change, refreshAll, useAnswer } from "../../api";
 import { audienceTitle, useAudiences } from "../../api/audiences/audience-list";
 import { type Audience, Audiences } from "../../api/audiences/audiences";
@@ -9,7 +9,7 @@ import { Button, buttonClass, Choice, Decision, Notice, Page, Panel, Shown, useW
 import { isMap, plain, textOf } from "../../document";
 import { blankRow, printCondition } from "../../document/condition-edit";
 import { isUnfinished } from "../../document/measure";
-import { Failed, refusal } from "../../words/api-error";
+import { Failed, refusal } from "../../format/api-error";
 import style from "./audiences.module.css";
 import { AudienceForm } from "./form";
 import { changeWords, errorsOf, Preview, usePreview } from "./preview";

@@ -13,7 +13,7 @@ import { TimeZoneField } from "../../components/time-zone-field";
 import { type ValueMap, apply, set, textOf, unset } from "../../document";
 import { emailFilter } from "../../document/condition";
 import { freeId, isDerived, slug } from "../../document/ids";
-import { journeyTitle, titleOf } from "../../words/states";
+import { journeyTitle, titleOf } from "../../format/states";
 import style from "./audiences.module.css";
 
 const emailSignals = ["email.sent", "email.opened", "email.clicked"];

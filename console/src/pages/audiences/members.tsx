@@ -1,5 +1,5 @@
 // An audience's members, a page at a time, and the file that has all of them.
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { toApiError, useAnswer } from "../../api";
 import { type Audience, type AudienceCustomer, listMembers } from "../../api/audiences/audiences";
 import {
@@ -17,8 +17,8 @@ import {
 } from "../../components";
 import { startDownload } from "../../api/customers/start-download";
 import type { Cell } from "../../components/csv";
-import { Failed } from "../../words/api-error";
-import { toDate } from "../../words/times";
+import { Failed } from "../../format/api-error";
+import { toDate } from "../../format/times";
 import { WHY_FIELD } from "./why";
 
 const pageSize = 50;

@@ -3,8 +3,8 @@ import { useState } from "react";
 import { useAnswer, useSettled } from "../../api";
 import { type PreviewAudienceResponse, previewAudience } from "../../api/audiences/audiences";
 import { Button, ErrorBox, Notice, Panel, Quiet, Waiting } from "../../components";
-import { many, number, percent } from "../../words/numbers";
-import { sentence } from "../../words/states";
+import { many, number, percent } from "../../format/numbers";
+import { sentence } from "../../format/states";
 import style from "./audiences.module.css";
 import { keyOf } from "./members";
 

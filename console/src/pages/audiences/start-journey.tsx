@@ -1,14 +1,14 @@
 // Starts a journey for an audience's current members, after counting them.
 import { useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { call, change, Journeys, useAnswer, useRead } from "../../api";
 import { audienceTitle } from "../../api/audiences/audience-list";
 import { type Audience, Audiences, countTimeout } from "../../api/audiences/audiences";
 import { Check, Decision, MoreOptions, SelectField, Shown, useWho } from "../../components";
 import { ReachSummary, useCeiling } from "../../components/reach";
-import { newId } from "../../words/ids";
-import { many } from "../../words/numbers";
-import { journeyTitle } from "../../words/states";
+import { newId } from "../../format/ids";
+import { many } from "../../format/numbers";
+import { journeyTitle } from "../../format/states";
 
 export function StartJourney({
   workspace,

@@ -1,9 +1,9 @@
 // An audience's state, and what uses it.
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { type Audience, AudienceState } from "../../api/audiences/audiences";
 import type { Titles } from "../../api/journeys/titles";
 import { Notice, Quiet, Tag } from "../../components";
-import { many } from "../../words/numbers";
+import { many } from "../../format/numbers";
 import style from "./audiences.module.css";
 
 export const isReady = ({ state }: Audience) => state === AudienceState.READY;

@@ -16,9 +16,9 @@ import { Audiences, type WhyAudienceResponse } from "../../api/audiences/audienc
 import { ErrorBox, type IconName, Notice, Panel, Tag, TextField, type Tone } from "../../components";
 import { fieldLabel } from "../../document/labels";
 import { audienceLabel } from "../../document/measure";
-import { list } from "../../words/numbers";
-import { sentence } from "../../words/states";
-import { at, micros, moment } from "../../words/times";
+import { list } from "../../format/numbers";
+import { sentence } from "../../format/states";
+import { at, micros, moment } from "../../format/times";
 import style from "./audiences.module.css";
 
 /** The name of the input, for buttons that fill it in. */

@@ -1,6 +1,6 @@
 // One batch: what it does, how far it is, and the result for each record.
 import { useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { statusLabel, statusWord, type TimeRange, toApiError, useAnswer, useRead } from "../../api";
 import {
   type Batch,
@@ -29,10 +29,10 @@ import {
   Table,
   Time,
 } from "../../components";
-import { Failed } from "../../words/api-error";
-import { many, number } from "../../words/numbers";
-import { sentence, titleOf } from "../../words/states";
-import { moment } from "../../words/times";
+import { Failed } from "../../format/api-error";
+import { many, number } from "../../format/numbers";
+import { sentence, titleOf } from "../../format/states";
+import { moment } from "../../format/times";
 import style from "./batches.module.css";
 import { Controls, Progress, StateTag } from "./status";
 

@@ -1,9 +1,9 @@
 // The workspace's batches, with their progress.
-import { Link, type WorkspaceRoute } from "../../address";
+import { Link, type WorkspaceRoute } from "../../routing";
 import { useRead } from "../../api";
 import { type Batch, Batches, describeOperation } from "../../api/executions/batches";
 import { AsCommand, buttonClass, type Column, Empty, Page, Panel, Shown, Table, Tag, Time } from "../../components";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import { BatchPage } from "./batch";
 import { Controls, Progress, StateTag } from "./status";
 

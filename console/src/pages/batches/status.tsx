@@ -1,6 +1,6 @@
 // A batch's state and progress, and the controls that change them.
 import { useState } from "react";
-import { usePermissions } from "../../address";
+import { usePermissions } from "../../routing";
 import { change, refreshAll } from "../../api";
 import {
   type Batch,
@@ -12,7 +12,7 @@ import {
 } from "../../api/executions/batches";
 import { Button, Decision, type IconName, Quiet, Tag, TextField, type Tone, useWho } from "../../components";
 import { bind } from "../../components/submit";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import style from "./batches.module.css";
 
 const states: Record<BatchState, readonly [label: string, tone: Tone, icon: IconName]> = {

@@ -1,6 +1,6 @@
 // One broadcast: its progress and results, and the controls that reschedule, pause, resume, cancel or resend it.
 import { useId, useState } from "react";
-import { go, useCan } from "../../address";
+import { go, useCan } from "../../routing";
 import { call, change, refreshAll, useAnswer, useRead } from "../../api";
 import { Audiences, type Broadcast, BroadcastState, countTimeout } from "../../api/audiences/audiences";
 import { Templates } from "../../api/messaging/templates";
@@ -8,9 +8,9 @@ import { AsCommand, Button, Decision, Notice, Page, Panel, Quiet, Shown, Time, u
 import { EmailView } from "../../components/email/email";
 import { useCeiling } from "../../components/reach";
 import { emailWithSamples } from "../../document/samples";
-import { many, number, percent } from "../../words/numbers";
-import { broadcastTitle, sentence } from "../../words/states";
-import { at } from "../../words/times";
+import { many, number, percent } from "../../format/numbers";
+import { broadcastTitle, sentence } from "../../format/states";
+import { at } from "../../format/times";
 import style from "./broadcasts.module.css";
 import { Recipients } from "./recipients";
 import { type Content, ContentRows, Progress, StateTag } from "./status";

@@ -1,12 +1,12 @@
 // A workspace's broadcasts, with their results.
-import { Link, useCan, type WorkspaceRoute } from "../../address";
+import { Link, useCan, type WorkspaceRoute } from "../../routing";
 import { useRead } from "../../api";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, type Broadcast } from "../../api/audiences/audiences";
 import { AsCommand, buttonClass, type Column, Empty, Notice, Page, Panel, Shown, Table, Time } from "../../components";
-import { many, number, percent } from "../../words/numbers";
-import { broadcastTitle } from "../../words/states";
-import { periodName } from "../../words/times";
+import { many, number, percent } from "../../format/numbers";
+import { broadcastTitle } from "../../format/states";
+import { periodName } from "../../format/times";
 import { BroadcastPage } from "./broadcast";
 import { StateTag } from "./status";
 

@@ -1,7 +1,7 @@
 // Creates a broadcast in four steps. The choices are in the address, so leaving the page to write the email loses nothing.
-import { type BroadcastStep, broadcastSteps, go, type WorkspaceRoute } from "../../address";
+import { type BroadcastStep, broadcastSteps, go, type WorkspaceRoute } from "../../routing";
 import { Button, Page } from "../../components";
-import { broadcastTitle, titleOf } from "../../words/states";
+import { broadcastTitle, titleOf } from "../../format/states";
 import style from "./broadcasts.module.css";
 import { Review } from "./review";
 import type { Content } from "./status";

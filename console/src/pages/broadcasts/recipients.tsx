@@ -1,6 +1,6 @@
 // A broadcast's recipients, and what happened to each one's email.
 import { useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { toApiError } from "../../api";
 import {
   listMessages,
@@ -15,9 +15,9 @@ import { type Column, Panel, SaveTable, Shown, usePager } from "../../components
 import { Select } from "../../components/conditions/controls";
 import type { Cell } from "../../components/csv";
 import { MessageTable } from "../../components/message-table";
-import { Failed } from "../../words/api-error";
-import { titleOf } from "../../words/states";
-import { toDate } from "../../words/times";
+import { Failed } from "../../format/api-error";
+import { titleOf } from "../../format/states";
+import { toDate } from "../../format/times";
 import style from "./broadcasts.module.css";
 
 const filters = Object.values(MessageStatus)

@@ -1,6 +1,6 @@
 // The last step of a new broadcast: who will be contacted, who will not and why, and the confirmation.
 import { type ReactNode, useId, useRef, useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { call, change, refreshAll, useAnswer } from "../../api";
 import { useAudiences } from "../../api/audiences/audience-list";
 import { Audiences, AudienceState, countTimeout } from "../../api/audiences/audiences";
@@ -20,11 +20,11 @@ import {
   useWrite,
 } from "../../components";
 import { ReachSummary, useCeiling } from "../../components/reach";
-import { Failed, refusal } from "../../words/api-error";
-import { many } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { sentence } from "../../words/states";
-import { dayKey, now } from "../../words/times";
+import { Failed, refusal } from "../../format/api-error";
+import { many } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { sentence } from "../../format/states";
+import { dayKey, now } from "../../format/times";
 import style from "./broadcasts.module.css";
 import { type Content, ContentRows } from "./status";
 import { SampleError, useSample } from "./steps";

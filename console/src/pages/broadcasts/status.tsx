@@ -1,12 +1,12 @@
 // A broadcast's state, progress and content in words.
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { type Broadcast, type BroadcastContent, BroadcastState } from "../../api/audiences/audiences";
 import { useTopics } from "../../api/messaging/topics";
 import { type IconName, Tag, type Tone } from "../../components";
-import { list, number } from "../../words/numbers";
-import { broadcastTitle, titleOf } from "../../words/states";
-import { day, micros, parseDay } from "../../words/times";
+import { list, number } from "../../format/numbers";
+import { broadcastTitle, titleOf } from "../../format/states";
+import { day, micros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
 
 const states: Record<BroadcastState, readonly [label: string, tone: Tone, icon: IconName]> = {

@@ -1,5 +1,5 @@
 // The first three steps of a new broadcast: its audience, message and time.
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { call, Customers, useAnswer, useRead } from "../../api";
 import { audienceTitle, useAudiences, useAudienceTitles } from "../../api/audiences/audience-list";
 import { Audiences, AudienceState, listMembers } from "../../api/audiences/audiences";
@@ -11,9 +11,9 @@ import { Button, Check, Icon, Notice, Panel, Quiet, SelectField, Shown, TextFiel
 import { EmailView } from "../../components/email/email";
 import { emailWithSamples } from "../../document/samples";
 import { audienceLabel } from "../../document/measure";
-import { many } from "../../words/numbers";
-import { sentence, titleOf } from "../../words/states";
-import { dayKey, micros, parseDay } from "../../words/times";
+import { many } from "../../format/numbers";
+import { sentence, titleOf } from "../../format/states";
+import { dayKey, micros, parseDay } from "../../format/times";
 import style from "./broadcasts.module.css";
 import { type Content, timeWords } from "./status";
 

@@ -1,8 +1,8 @@
 // The builder page: opens a draft and hands it to the workbench.
 import { useEffect, useState } from "react";
-import { go, read as readAddress } from "../../address";
+import { go, read as readAddress } from "../../routing";
 import { Page, ErrorBox, Waiting } from "../../components";
-import { newId } from "../../words/ids";
+import { newId } from "../../format/ids";
 import { useAnswer } from "../../api";
 import { loadLocal, openDraft } from "./drafts";
 import type { BuilderPlace } from "./use-selection";

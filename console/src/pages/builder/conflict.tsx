@@ -2,7 +2,7 @@
 import type { Draft } from "../../api";
 import { Button, Icon } from "../../components";
 import { lines } from "../../document";
-import { clockTime } from "../../words/times";
+import { clockTime } from "../../format/times";
 import style from "./dialogs.module.css";
 import type { Work } from "./drafts";
 import { authorOf } from "./saved";

@@ -2,7 +2,7 @@
 // server yet is also kept in this browser, so nothing is lost if the page closes or the server is down.
 import { plain, textOf, valueAt } from "../../document";
 import { isId } from "../../document/ids";
-import { myName } from "../../words/me";
+import { myName } from "../../format/me";
 import { type Draft, Journeys, call, change } from "../../api";
 import { createUnderFreeId, journeyIds, wasPublished } from "../../api/journeys/journey-ids";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";

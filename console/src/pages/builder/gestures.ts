@@ -25,7 +25,7 @@ import type { ActionKind } from "../../document/actions";
 import { blankRow, printCondition } from "../../document/condition-edit";
 import { freeId, isDerived, isId, slug } from "../../document/ids";
 import type { Chosen } from "../../components/drawing";
-import { many } from "../../words/numbers";
+import { many } from "../../format/numbers";
 import { type Edit, type Gesture, append, moveItem, put, removeItem, together } from "./edits";
 
 const nothing: Gesture = { changes: [] };

@@ -1,8 +1,8 @@
 // The list of problems, and the banners below the toolbar.
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { type Journey, type Stage, titleOf } from "../../document";
 import { Button, IconButton, Tag } from "../../components";
-import { many } from "../../words/numbers";
+import { many } from "../../format/numbers";
 import type { PublishResponse } from "../../api";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";

@@ -1,12 +1,12 @@
 // The publish dialog: shows what changes and who is affected, then publishes exactly that or nothing.
 import { Fragment, useMemo, useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { type Journey, lines } from "../../document";
 import { Decision, Icon, Quiet, Spoken, Tag, ErrorBox, Waiting, useWho } from "../../components";
 import { MigrationOffer } from "../../components/migration";
 import { ShareField, shareOf } from "../../components/share-field";
-import { many, number } from "../../words/numbers";
-import { Failed } from "../../words/api-error";
+import { many, number } from "../../format/numbers";
+import { Failed } from "../../format/api-error";
 import {
   ChangeKind,
   type JourneyChange,

@@ -1,10 +1,10 @@
 // Replays the recorded signals of recent customers through the live version and the draft.
 import { useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import type { Journey } from "../../document";
 import { Button, Icon, Quiet, ErrorBox } from "../../components";
-import { many, number, percent } from "../../words/numbers";
-import { titleOf } from "../../words/states";
+import { many, number, percent } from "../../format/numbers";
+import { titleOf } from "../../format/states";
 import { type ReplayEnd, type ReplayReport, Journeys, call, statusWord, useAnswer } from "../../api";
 import { useCan } from "../../api/access/can";
 import style from "./dialogs.module.css";

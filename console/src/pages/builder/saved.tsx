@@ -1,7 +1,7 @@
 // The draft's save status.
 import { useState } from "react";
 import { Button, Decision, Tag } from "../../components";
-import { clockTime, micros } from "../../words/times";
+import { clockTime, micros } from "../../format/times";
 import type { Draft } from "../../api";
 import style from "./dialogs.module.css";
 import type { Autosave } from "./use-autosave";

@@ -1,9 +1,9 @@
 // The bar above the builder: title and save status, the Canvas and Code tabs, and the main actions.
 import { type ReactNode, useEffect } from "react";
-import { Link, useRoute } from "../../address";
+import { Link, useRoute } from "../../routing";
 import { useWorkspace } from "../../api/workspaces/workspaces";
 import { Button, Choice, Icon, IconButton, Tag, buttonClass } from "../../components";
-import { many } from "../../words/numbers";
+import { many } from "../../format/numbers";
 import style from "./builder.module.css";
 import { type Tried, TriedTag } from "./tried";
 import type { Problems } from "./use-problems";

@@ -1,7 +1,7 @@
 // Runs the tests of a draft, and says in two words how they went.
 import { useEffect, useState } from "react";
 import { Tag } from "../../components";
-import { many } from "../../words/numbers";
+import { many } from "../../format/numbers";
 import { Journeys, type TriedTest, type TryResponse, call, toApiError } from "../../api";
 import { trialsOf } from "./trial";
 

@@ -2,7 +2,7 @@
 import { useState } from "react";
 import { type Journey, titleOf } from "../../document";
 import { SelectField, TextField } from "../../components";
-import { localTime, parseLocalTime, toDate, zoneName } from "../../words/times";
+import { localTime, parseLocalTime, toDate, zoneName } from "../../format/times";
 import type { Trial } from "./trial";
 import style from "./try.module.css";
 

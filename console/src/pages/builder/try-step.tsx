@@ -5,7 +5,7 @@ import { actionKey, actionKinds, isActionKind } from "../../document/actions";
 import { durationWords } from "../../document/duration";
 import { Button, Icon, IconButton, type IconName, Spoken } from "../../components";
 import { actionIcons } from "../../components/drawing";
-import { moment, toDate } from "../../words/times";
+import { moment, toDate } from "../../format/times";
 import { type TriedAction, type TriedStep, readJson } from "../../api";
 import { stageOf, stageTitle } from "../../api/journeys/journey";
 import { itemsOf } from "../../api/executions/timeline";

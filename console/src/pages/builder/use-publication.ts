@@ -1,6 +1,6 @@
 // The result of the latest publication, which the builder shows in a banner.
 import { useEffect, useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import type { PublishResponse } from "../../api";
 
 /** A first publication moves the builder to the journey's own URL. This carries the result there. */

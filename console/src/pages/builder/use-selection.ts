@@ -1,7 +1,7 @@
 // What is selected on the canvas and open in the side panel. The selection is part of the URL.
 import { type RefObject, useCallback, useEffect, useMemo, useState } from "react";
 import { flushSync } from "react-dom";
-import { type WorkspaceRoute, go, read as readAddress } from "../../address";
+import { type WorkspaceRoute, go, read as readAddress } from "../../routing";
 import { type Journey, type Path, read, within } from "../../document";
 import type { Chosen } from "../../components/drawing";
 import type { EditorHandle } from "../../components/editor";

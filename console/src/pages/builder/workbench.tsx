@@ -1,6 +1,6 @@
 // The builder's layout: palette, canvas or code, and side panel. All of them are views of one text.
 import { Suspense, lazy, useMemo, useRef, useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { at as placeIn, read } from "../../document";
 import { Editor, type EditorHandle } from "../../components/editor";
 import { Journeys, useRead } from "../../api";

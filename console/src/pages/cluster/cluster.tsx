@@ -1,6 +1,6 @@
 // Nodes, shards, and changes: problems first, each with what to do.
 import { useState } from "react";
-import { go, type WorkspaceRoute } from "../../address";
+import { go, type WorkspaceRoute } from "../../routing";
 import {
   AsCommand,
   Button,
@@ -18,8 +18,8 @@ import {
   useWho,
   Waiting,
 } from "../../components";
-import { list, many, number } from "../../words/numbers";
-import { clockSeconds, since, span } from "../../words/times";
+import { list, many, number } from "../../format/numbers";
+import { clockSeconds, since, span } from "../../format/times";
 import {
   type Change,
   change,

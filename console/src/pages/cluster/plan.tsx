@@ -1,7 +1,7 @@
 // A change of the cluster: first what it would do, then exactly that.
 import { useState } from "react";
 import { Choice, Decision, SelectField, Shown, useWho } from "../../components";
-import { list, many, number } from "../../words/numbers";
+import { list, many, number } from "../../format/numbers";
 import {
   change,
   Cluster,

@@ -1,7 +1,7 @@
 // Repairs shards that a wrong clock has left in the future.
 import { useState } from "react";
 import { Button, Decision } from "../../components";
-import { exact } from "../../words/times";
+import { exact } from "../../format/times";
 import { change, Cluster, type ClusterStatus, refreshAll } from "../../api";
 
 export function RepairTime({ status }: { status: ClusterStatus }) {

@@ -1,7 +1,7 @@
 // Where the shards are: a row for each node, a column for each shard. One stop for Tab; arrow keys inside.
 import { type KeyboardEvent, useState } from "react";
 import { Button, Decision, Panel, Quiet, Tag, type Tone, useWho } from "../../components";
-import { many, number } from "../../words/numbers";
+import { many, number } from "../../format/numbers";
 import { change, Cluster, type ClusterStatus, isIn, nodeName, refreshAll, type ShardStatus } from "../../api";
 import style from "./cluster.module.css";
 

@@ -1,7 +1,7 @@
 // A rolling upgrade that has not been finished.
 import { useState } from "react";
 import { Button, Command, Decision, Panel, useWho } from "../../components";
-import { list } from "../../words/numbers";
+import { list } from "../../format/numbers";
 import { change, Cluster, type ClusterStatus, refreshAll, upgradeOf } from "../../api";
 import style from "./cluster.module.css";
 

@@ -1,8 +1,8 @@
 // The columns of the customer list, and the user's choice of attributes to show.
 import { useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { type Column, Quiet, Tag, Time } from "../../components";
-import { titleOf } from "../../words/states";
+import { titleOf } from "../../format/states";
 import type { CustomerSummary } from "../../api";
 import style from "./customers.module.css";
 

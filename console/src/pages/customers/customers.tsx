@@ -1,5 +1,5 @@
 // All customers, a page at a time, with a search over identifiers and attributes.
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import {
   AsCommand,
   buttonClass,
@@ -14,9 +14,9 @@ import {
   Table,
   usePager,
 } from "../../components";
-import { many, number, percent } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { titleOf } from "../../words/states";
+import { many, number, percent } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { titleOf } from "../../format/states";
 import { call, Customers, type CustomerSummary, useAnswer, useSettled } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
 import { columnsOf, useChosenAttributes } from "./columns";

@@ -1,11 +1,11 @@
 // A customer's attributes. An edit is sent as a signal, so it shows in the timeline and can trigger transitions.
 import { useState } from "react";
-import type { Identifier } from "../../address";
+import type { Identifier } from "../../routing";
 import { Button, Decision, IconButton, Panel, Quiet, SelectField, TextField, useBatch } from "../../components";
-import { Failed, refusal } from "../../words/api-error";
-import { FIRST_NAME, FULL_NAME, LAST_NAME } from "../../words/person";
-import { titleOf } from "../../words/states";
-import { when } from "../../words/times";
+import { Failed, refusal } from "../../format/api-error";
+import { FIRST_NAME, FULL_NAME, LAST_NAME } from "../../format/person";
+import { titleOf } from "../../format/states";
+import { when } from "../../format/times";
 import {
   attributeEdit,
   change,

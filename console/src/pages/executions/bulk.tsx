@@ -1,6 +1,6 @@
 // Starts a batch on every record that matches the filter, after a dry run.
 import { useMemo, useState } from "react";
-import { type Filter, go, usePermissions } from "../../address";
+import { type Filter, go, usePermissions } from "../../routing";
 import { Journeys, requestOf, useRead } from "../../api";
 import {
   Batches,
@@ -26,9 +26,9 @@ import {
   useWho,
 } from "../../components";
 import { bind } from "../../components/submit";
-import { newId } from "../../words/ids";
-import { many, number } from "../../words/numbers";
-import { span } from "../../words/times";
+import { newId } from "../../format/ids";
+import { many, number } from "../../format/numbers";
+import { span } from "../../format/times";
 
 const operations = {
   hold: { label: "Pause", verb: "Pause", hint: "Signals, deadlines and unsent messages wait until you resume." },

@@ -3,7 +3,7 @@ import { type ReactNode, useState } from "react";
 import type { Journey } from "../../document";
 import { change, type Execution, Executions, type FailedInfo, refreshAll, Status } from "../../api";
 import { Check, Decision, useBatch, useWho } from "../../components";
-import { list, many } from "../../words/numbers";
+import { list, many } from "../../format/numbers";
 import { placeWords } from "../../document/place-words";
 import style from "./executions.module.css";
 import { actionName } from "../../api/executions/actions";

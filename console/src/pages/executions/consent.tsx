@@ -1,6 +1,6 @@
 // Whether a customer may be contacted: their own opt-out, and any of their addresses on the suppression list.
 import { useState } from "react";
-import { type Identifier, Link } from "../../address";
+import { type Identifier, Link } from "../../routing";
 import { Button, Check, Decision, Panel, Quiet, Tag, Time, useWho } from "../../components";
 import { change, type GetCustomerResponse, refreshAll } from "../../api";
 import { describeConsent, describeReason, Suppressions } from "../../api/messaging/suppressions";

@@ -1,10 +1,10 @@
 // One customer over all journeys and applications.
 import { useCallback, useMemo, useState } from "react";
-import { go, type Identifier, Link, type WorkspaceRoute } from "../../address";
+import { go, type Identifier, Link, type WorkspaceRoute } from "../../routing";
 import { Empty, Page, Panel, Quiet, Time, ErrorBox, Waiting } from "../../components";
-import { many } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { broadcastOf, journeyTitle, titleOf } from "../../words/states";
+import { many } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { broadcastOf, journeyTitle, titleOf } from "../../format/states";
 import { type CustomerRun, getCustomer, refreshAll, statusWord, useAnswer, useWatch } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
 import { identifierText } from "../../api/customers/linking";

@@ -1,5 +1,5 @@
 import { useCallback, useMemo } from "react";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import { buttonClass, Page, Panel, Time, ErrorBox } from "../../components";
 import { refreshAll, type Execution, Executions, useRead, useWatch, valueText } from "../../api";
 import { useTitles } from "../../api/journeys/titles";

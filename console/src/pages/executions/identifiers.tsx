@@ -1,9 +1,9 @@
 // A customer's identifiers, how each was linked, and those that belong to someone else.
 import { useState } from "react";
-import { go, type Identifier, Link } from "../../address";
+import { go, type Identifier, Link } from "../../routing";
 import { Button, Decision, Panel, Tag, Time, useWho } from "../../components";
-import { newId } from "../../words/ids";
-import { list } from "../../words/numbers";
+import { newId } from "../../format/ids";
+import { list } from "../../format/numbers";
 import { change, type GetCustomerResponse, type IdentifierLink, refreshAll } from "../../api";
 import { identifierText, Linking, useIdentity } from "../../api/customers/linking";
 import style from "./executions.module.css";

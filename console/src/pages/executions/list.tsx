@@ -10,7 +10,7 @@ import {
   type WorkspaceRoute,
   withoutValue,
   withValue,
-} from "../../address";
+} from "../../routing";
 import {
   AsCommand,
   Button,
@@ -31,10 +31,10 @@ import {
   Time,
 } from "../../components";
 import { ExportLink, RecordTabs } from "../../components/record-tabs";
-import { many, number } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { journeyTitle, titleOf } from "../../words/states";
-import { at as atTime, exact, since } from "../../words/times";
+import { many, number } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { journeyTitle, titleOf } from "../../format/states";
+import { at as atTime, exact, since } from "../../format/times";
 import {
   dueOf,
   type Execution,

@@ -1,9 +1,9 @@
 // The audiences that a customer is in, or is due to join.
-import { type Identifier, Link } from "../../address";
+import { type Identifier, Link } from "../../routing";
 import type { AudienceMembership } from "../../api";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
 import { Panel, Tag } from "../../components";
-import { at, moment } from "../../words/times";
+import { at, moment } from "../../format/times";
 import style from "./executions.module.css";
 
 interface Props {

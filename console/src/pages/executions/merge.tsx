@@ -1,10 +1,10 @@
 // Merges another customer into this one, after showing the result.
 import { useState } from "react";
-import type { Identifier } from "../../address";
+import type { Identifier } from "../../routing";
 import { Decision, Notice, Quiet, Shown, TextField, useWho } from "../../components";
-import { newId } from "../../words/ids";
-import { list, many } from "../../words/numbers";
-import { sentence } from "../../words/states";
+import { newId } from "../../format/ids";
+import { list, many } from "../../format/numbers";
+import { sentence } from "../../format/states";
 import { change, identifierOf, refreshAll, useRead, useSettled, valueText } from "../../api";
 import { identifierText, Linking, type MergeResponse } from "../../api/customers/linking";
 import { useTitles } from "../../api/journeys/titles";

@@ -1,9 +1,9 @@
 // A customer's messages, one line each.
-import { type Identifier, Link } from "../../address";
+import { type Identifier, Link } from "../../routing";
 import { type MessageRecord, useMessages } from "../../api/messaging/messages";
 import { type Column, Panel, Quiet, Shown, usePager } from "../../components";
 import { MessageTable } from "../../components/message-table";
-import { broadcastOf, journeyTitle, titleOf } from "../../words/states";
+import { broadcastOf, journeyTitle, titleOf } from "../../format/states";
 
 function Message({ message }: { message: MessageRecord }) {
   const { subject, template, templateRevision, channel, address, language, journey, execution } = message;

@@ -1,10 +1,10 @@
 // The filters of Records that select a period.
 import { useState } from "react";
-import type { Filter, FilterKey } from "../../address";
+import type { Filter, FilterKey } from "../../routing";
 import { Button } from "../../components";
 import { bind } from "../../components/submit";
-import { readSpan } from "../../words/spans";
-import { date, micros, moment, parseDay, toDate } from "../../words/times";
+import { readSpan } from "../../format/spans";
+import { date, micros, moment, parseDay, toDate } from "../../format/times";
 import style from "./periods.module.css";
 
 const periods = { started: "Started", entered: "Entered stage", ended: "Exited", due: "Deadline" } as const;

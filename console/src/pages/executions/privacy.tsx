@@ -1,6 +1,6 @@
 // Exports or erases everything stored about a customer.
 import { useState } from "react";
-import { go, type Identifier } from "../../address";
+import { go, type Identifier } from "../../routing";
 import { change, refreshAll, toApiError } from "../../api";
 import { useCan } from "../../api/access/can";
 import { identifierText } from "../../api/customers/linking";
@@ -14,9 +14,9 @@ import {
 } from "../../api/customers/privacy";
 import { Button, Check, Decision, ErrorBox, Notice, Panel, Quiet, TextField, useWho, useWrite } from "../../components";
 import { download } from "../../components/csv";
-import { newId } from "../../words/ids";
-import { list } from "../../words/numbers";
-import { dayKey, now } from "../../words/times";
+import { newId } from "../../format/ids";
+import { list } from "../../format/numbers";
+import { dayKey, now } from "../../format/times";
 import style from "./privacy.module.css";
 
 interface Props {

@@ -1,11 +1,11 @@
 // The file that Records saves: every execution that matches the filter.
-import type { Filter } from "../../address";
+import type { Filter } from "../../routing";
 import { dueOf, type Execution, isInside, listExecutions, statusWord } from "../../api";
 import { toApiError } from "../../api/core/errors";
 import { startDownload } from "../../api/customers/start-download";
 import type { Cell } from "../../components/csv";
-import { Failed } from "../../words/api-error";
-import { toDate } from "../../words/times";
+import { Failed } from "../../format/api-error";
+import { toDate } from "../../format/times";
 
 const time = (at: bigint | undefined) => (at === undefined ? undefined : toDate(at));
 const flag = (value: boolean) => (value ? "yes" : "no");

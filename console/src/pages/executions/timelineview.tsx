@@ -1,11 +1,11 @@
 // The timeline: newest first, by day; each entry opens and shows all that is behind it.
 import { useState } from "react";
-import { type Identifier, type Kind, kinds } from "../../address";
+import { type Identifier, type Kind, kinds } from "../../routing";
 import { AsCommand, Button, Check, Choice, Empty, Icon, type IconName, Panel, Shown, Time } from "../../components";
-import { many, number } from "../../words/numbers";
-import { noticeWords } from "../../words/notices";
-import { journeyTitle as titleOfJourney, titleOf } from "../../words/states";
-import { day, exact } from "../../words/times";
+import { many, number } from "../../format/numbers";
+import { noticeWords } from "../../format/notices";
+import { journeyTitle as titleOfJourney, titleOf } from "../../format/states";
+import { day, exact } from "../../format/times";
 import {
   call,
   collect,

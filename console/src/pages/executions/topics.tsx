@@ -1,6 +1,6 @@
 // The topics that a customer gets, which support staff can change for them.
 import { useState } from "react";
-import type { Identifier } from "../../address";
+import type { Identifier } from "../../routing";
 import { Button, Check, Decision, Panel, Quiet, Tag, Time, useWho } from "../../components";
 import { change, type GetCustomerResponse, refreshAll, useRead } from "../../api";
 import { Suppressions, type TopicChoice } from "../../api/messaging/suppressions";

@@ -1,14 +1,14 @@
 // Why one execution waits, what can be done about it, and what failed.
 import { useMemo, useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import type { Journey } from "../../document";
 import { durationWords } from "../../document/duration";
 import { conditionLabel, fieldLabel } from "../../document/labels";
 import { Button, Icon, type IconName, Quiet, Shown, Spoken, Tag, Time, type Tone } from "../../components";
-import { many } from "../../words/numbers";
+import { many } from "../../format/numbers";
 import { placeWords } from "../../document/place-words";
-import { journeyTitle, titleOf } from "../../words/states";
-import { at as atTime, exact, since } from "../../words/times";
+import { journeyTitle, titleOf } from "../../format/states";
+import { at as atTime, exact, since } from "../../format/times";
 import { type Execution, Executions, type FailedInfo, isInside, Status, useRead, type WhyResponse } from "../../api";
 import { actionName } from "../../api/executions/actions";
 import { useJourneys } from "../../api/journeys/journey";

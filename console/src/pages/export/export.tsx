@@ -1,6 +1,6 @@
 // Exports signals, stage visits, executions, merges or messages as a file.
 import { useEffect, useRef, useState } from "react";
-import type { WorkspaceRoute } from "../../address";
+import type { WorkspaceRoute } from "../../routing";
 import { Journeys, useRead } from "../../api";
 import { toApiError } from "../../api/core/errors";
 import { ExportFormat, type ExportProgress, ExportTable, exportTable } from "../../api/analytics/exports";
@@ -18,10 +18,10 @@ import {
 } from "../../components";
 import { download } from "../../components/csv";
 import { bind } from "../../components/submit";
-import { many } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { journeyTitle } from "../../words/states";
-import { micros, parseDay, zoneName } from "../../words/times";
+import { many } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { journeyTitle } from "../../format/states";
+import { micros, parseDay, zoneName } from "../../format/times";
 import style from "./export.module.css";
 
 const tables = {

@@ -1,10 +1,10 @@
 // Everything that someone should look into: alerts, incidents, failing endpoints and overdue work.
 import type { ReactNode } from "react";
-import { Link, type Route } from "../../address";
+import { Link, type Route } from "../../routing";
 import { Icon, Panel, Time, Waiting } from "../../components";
-import { list, many, number } from "../../words/numbers";
-import { journeyTitle } from "../../words/states";
-import { now } from "../../words/times";
+import { list, many, number } from "../../format/numbers";
+import { journeyTitle } from "../../format/states";
+import { now } from "../../format/times";
 import {
   Breaker,
   Cluster,

@@ -1,5 +1,5 @@
 // The steps from an empty workspace to a live journey with a customer in it.
-import { Link, type Route } from "../../address";
+import { Link, type Route } from "../../routing";
 import { buttonClass, Icon, Panel, Quiet, Spoken } from "../../components";
 import { Customers, type JourneyInfo, Journeys, useRead } from "../../api";
 import { EmailSetup, Source } from "../../api/messaging/email-setup";

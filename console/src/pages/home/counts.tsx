@@ -1,9 +1,9 @@
 // Numbers that link to the records that they count, and their change since an earlier period.
 import type { ReactNode } from "react";
-import { type Filter, Link, type Route } from "../../address";
+import { type Filter, Link, type Route } from "../../routing";
 import { Spoken } from "../../components";
-import { many, number, percent } from "../../words/numbers";
-import { broadcastOf } from "../../words/states";
+import { many, number, percent } from "../../format/numbers";
+import { broadcastOf } from "../../format/states";
 import type { JourneyInfo } from "../../api";
 import style from "./home.module.css";
 

@@ -3,8 +3,8 @@ import { type Column, Notice, Panel, Quiet, Waiting } from "../../components";
 import { Areas, Key } from "../../components/chart/areas";
 import { SegmentBar, Sparkline } from "../../components/chart/small";
 import { EntryTrend } from "../../components/journey-cells";
-import { many, number, percent } from "../../words/numbers";
-import { clockTime, date, dayKey, moment, parseDay, toDate } from "../../words/times";
+import { many, number, percent } from "../../format/numbers";
+import { clockTime, date, dayKey, moment, parseDay, toDate } from "../../format/times";
 import type { JourneyInfo } from "../../api";
 import {
   countedDays,

@@ -1,7 +1,7 @@
 // Where the cluster's email goes, and whether it is getting there.
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { Panel, Quiet, Tag, Time } from "../../components";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import { call, Cluster, type JourneyInfo, Journeys, JourneyState, useAnswer, useRead } from "../../api";
 import { relayOf, type RelaySummary } from "../../api/messaging/relay";
 import { useSession } from "../../api/access/session";

@@ -1,6 +1,6 @@
 // The overview: how the journeys are doing, and anything that needs attention.
 import { lazy, Suspense } from "react";
-import { go, type HomePeriod, Link, type WorkspaceRoute } from "../../address";
+import { go, type HomePeriod, Link, type WorkspaceRoute } from "../../routing";
 import {
   Choice,
   type Column,
@@ -15,8 +15,8 @@ import {
   Tag,
 } from "../../components";
 import { ConversionRate, StageBar } from "../../components/journey-cells";
-import { number } from "../../words/numbers";
-import { journeyTitle } from "../../words/states";
+import { number } from "../../format/numbers";
+import { journeyTitle } from "../../format/states";
 import {
   endsOf,
   ratedOf,

@@ -5,7 +5,7 @@ import { useSession } from "../../api/access/session";
 import { useWorkspace, Workspaces } from "../../api/workspaces/workspaces";
 import { Button, ErrorBox, Quiet, useWrite } from "../../components";
 import { RecordingCheck } from "../../components/recording-check";
-import { myName } from "../../words/me";
+import { myName } from "../../format/me";
 import style from "./home.module.css";
 
 export function RecordingOffer({ workspace }: { workspace: string }) {

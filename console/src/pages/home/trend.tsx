@@ -1,8 +1,8 @@
 // Entries, exits and conversions in each of the last weeks, across all journeys.
 import { Panel } from "../../components";
 import { Lines } from "../../components/chart/lines";
-import { number } from "../../words/numbers";
-import { date } from "../../words/times";
+import { number } from "../../format/numbers";
+import { date } from "../../format/times";
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";
 import { countOf } from "./week";
 

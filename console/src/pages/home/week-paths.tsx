@@ -1,7 +1,7 @@
 // The paths that started and ended this week, for each active path definition.
-import { Link, recordsOf } from "../../address";
+import { Link, recordsOf } from "../../routing";
 import { type Column, Panel, Quiet, Shown, Table } from "../../components";
-import { micros, moment, toDate } from "../../words/times";
+import { micros, moment, toDate } from "../../format/times";
 import { call, useAnswer } from "../../api";
 import { type PathDefinition, Paths } from "../../api/generated/sojourn/v1/paths_pb";
 import type { CountByWeekResponse } from "../../api/generated/sojourn/v1/weeks_pb";

@@ -1,7 +1,7 @@
 // This week's numbers. Each links to the list of the records that it counts.
 import { type Column, Notice } from "../../components";
-import { many } from "../../words/numbers";
-import { date, dayKey, toDate, zoneName } from "../../words/times";
+import { many } from "../../format/numbers";
+import { date, dayKey, toDate, zoneName } from "../../format/times";
 import { call, Executions, type JourneyInfo, useAnswer, useCount } from "../../api";
 import { journeyTotal } from "../../api/analytics/daily";
 import type { CountByWeekResponse, PeriodCounts } from "../../api/generated/sojourn/v1/weeks_pb";

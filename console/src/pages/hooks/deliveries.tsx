@@ -1,6 +1,6 @@
 // A hook's recent deliveries, and what became of their events.
 import { useState } from "react";
-import { type Identifier, Link } from "../../address";
+import { type Identifier, Link } from "../../routing";
 import { Choice, type Column, Empty, Panel, Quiet, Table, Tag, Time } from "../../components";
 import { jsonText } from "../../api";
 import type { Delivery, DeliveryEvent, GetHookResponse, HookCount } from "../../api/integrations/hooks";

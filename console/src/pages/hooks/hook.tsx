@@ -1,6 +1,6 @@
 // One hook: its address, and what became of what arrived there.
 import { useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { Button, Check, Command, Decision, Notice, Panel, Quiet, Shown, Time, useWho } from "../../components";
 import { change, jsonText, refreshAll, useRead } from "../../api";
 import { type GetHookResponse, type Hook, Hooks } from "../../api/integrations/hooks";

@@ -1,9 +1,9 @@
 // Incoming webhooks: the URLs at which other applications’ events become signals.
 import { useState } from "react";
-import { Link, type WorkspaceRoute } from "../../address";
+import { Link, type WorkspaceRoute } from "../../routing";
 import { AsCommand, Button, type Column, Empty, Menu, Page, Panel, Quiet, Shown, Table } from "../../components";
 import { LastDelivery } from "../../components/last-delivery";
-import { many } from "../../words/numbers";
+import { many } from "../../format/numbers";
 import { useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { type Hook, Hooks } from "../../api/integrations/hooks";

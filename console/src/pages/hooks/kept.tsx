@@ -3,7 +3,7 @@ import { useId, useState } from "react";
 import { Button, type Column, Decision, Notice, Panel, Quiet, Shown, Table, Time, useWho } from "../../components";
 import { change, refreshAll, useAnswer, useRead } from "../../api";
 import { HookEvents, type KeptHookEvent, type Replayed, replayHook } from "../../api/integrations/hook-events";
-import { many, number } from "../../words/numbers";
+import { many, number } from "../../format/numbers";
 import style from "./hooks.module.css";
 
 interface Named {

@@ -1,6 +1,6 @@
 // Creates or edits a hook that a document defines, and previews its signals.
 import { useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { Decision, Notice, Quiet, Tag, TextArea, TextField, useWho } from "../../components";
 import { useSecretFields } from "../../api/integrations/secrets";
 import { draftOf, SecretField } from "../../components/secret-field";

@@ -1,6 +1,6 @@
 // Creates or edits a public form.
 import { useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { Decision, TextField, useWho } from "../../components";
 import { bind } from "../../components/submit";
 import { change, refreshAll } from "../../api";

@@ -1,6 +1,6 @@
 // Creates or edits a write key for Segment's libraries.
 import { useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { Choice, Decision, Quiet, TextField, useWho } from "../../components";
 import { bind } from "../../components/submit";
 import { change, refreshAll } from "../../api";

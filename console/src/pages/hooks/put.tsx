@@ -1,6 +1,6 @@
 // Makes or changes a hook: what its signals are, and where a body says it.
 import { useId, useState } from "react";
-import { go, type Identifier } from "../../address";
+import { go, type Identifier } from "../../routing";
 import { Button, Check, Choice, Decision, IconButton, Notice, TextArea, TextField, useWho } from "../../components";
 import { useSecretFields } from "../../api/integrations/secrets";
 import { draftOf, hasSecret, SecretField } from "../../components/secret-field";

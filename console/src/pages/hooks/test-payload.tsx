@@ -1,7 +1,7 @@
 // Posts a payload to an incoming webhook, as its sender would.
 import { useState } from "react";
 import { Decision, TextArea } from "../../components";
-import { Failed, refusal } from "../../words/api-error";
+import { Failed, refusal } from "../../format/api-error";
 import { refreshAll } from "../../api";
 import type { Hook } from "../../api/integrations/hooks";
 import { payloadWith } from "./places";

@@ -1,9 +1,9 @@
 // The actions that a sandbox captures, and the mail that `dev` and `demo` collect instead of sending.
 import { useEffect } from "react";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import { buttonClass, Empty, Page, Panel, Quiet, SearchField, Shown, Tag, Time } from "../../components";
 import { EmailView } from "../../components/email/email";
-import { many, number } from "../../words/numbers";
+import { many, number } from "../../format/numbers";
 import { useRead, useSettled } from "../../api";
 import { type InboxMessage, Templates } from "../../api/messaging/templates";
 import { useTitles } from "../../api/journeys/titles";

@@ -1,5 +1,5 @@
 // A request to an endpoint or a worker that a sandbox captured.
-import { titleOf } from "../../words/states";
+import { titleOf } from "../../format/states";
 import type { InboxMessage } from "../../api/messaging/templates";
 import style from "./inbox.module.css";
 

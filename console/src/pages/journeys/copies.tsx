@@ -1,11 +1,11 @@
 // Reusing a version: restoring it, or duplicating it as a new journey.
 import { useRef, useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { slug } from "../../document/ids";
 import { Decision, TextField, useWho } from "../../components";
 import { MigrationOffer } from "../../components/migration";
-import { myName } from "../../words/me";
-import { Failed } from "../../words/api-error";
+import { myName } from "../../format/me";
+import { Failed } from "../../format/api-error";
 import { type GetJourneyResponse, Journeys, JourneyState, change, refreshAll, toApiError } from "../../api";
 import { useStageTitles } from "../../api/journeys/journey";
 import { createUnderFreeId } from "../../api/journeys/journey-ids";

@@ -1,11 +1,11 @@
 // Copies a version to another workspace as a draft, and lists what it lacks there.
 import { useRef, useState } from "react";
-import { go, type WorkspaceRoute } from "../../address";
+import { go, type WorkspaceRoute } from "../../routing";
 import { Button, Check, Decision, Dialog, Notice, SelectField } from "../../components";
 import dialog from "../../components/dialog.module.css";
 import { bind } from "../../components/submit";
-import { myName } from "../../words/me";
-import { list, many } from "../../words/numbers";
+import { myName } from "../../format/me";
+import { list, many } from "../../format/numbers";
 import { type CopyJourneyResponse, Journeys, change, refreshAll, useRead } from "../../api";
 import { useSession } from "../../api/access/session";
 import { titleOf, useWorkspaces, WorkspaceState } from "../../api/workspaces/workspaces";

@@ -1,9 +1,9 @@
 // The part of a journey's page below its canvas: experiments, other exits, versions and code.
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import type { Journey } from "../../document/model";
 import { buttonClass, Empty, Panel } from "../../components";
-import { many, number } from "../../words/numbers";
-import { titleOf } from "../../words/states";
+import { many, number } from "../../format/numbers";
+import { titleOf } from "../../format/states";
 import { statusWord } from "../../api";
 import { useCan } from "../../api/access/can";
 import type { GetJourneyResponse, ReportResponse } from "../../api/generated/sojourn/v1/journeys_pb";

@@ -1,7 +1,7 @@
 // An experiment's metrics, such as revenue per customer: one table each.
 import { type Column, Notice, Quiet, Table, Tag } from "../../components";
-import { fixed, list, many, number } from "../../words/numbers";
-import { titleOf } from "../../words/states";
+import { fixed, list, many, number } from "../../format/numbers";
+import { titleOf } from "../../format/states";
 import type {
   ExperimentDifference,
   ExperimentMetric,

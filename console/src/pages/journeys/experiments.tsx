@@ -1,8 +1,8 @@
 // The results of a journey's splits: one panel each, with earlier periods folded away.
 import { type Column, Notice, Panel, Quiet, Table, ErrorBox } from "../../components";
-import { decimal, list, many, number } from "../../words/numbers";
-import { titleOf } from "../../words/states";
-import { date } from "../../words/times";
+import { decimal, list, many, number } from "../../format/numbers";
+import { titleOf } from "../../format/states";
+import { date } from "../../format/times";
 import { useRead } from "../../api";
 import { type ExperimentGroup, type ExperimentPeriod, Experiments } from "../../api/analytics/experiments";
 import { Metrics, Result, isMeasured } from "./experiment-metrics";

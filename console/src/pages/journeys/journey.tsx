@@ -1,6 +1,6 @@
 // A published journey, with the metrics of its stages.
 import { lazy, Suspense, useCallback, useMemo, useState } from "react";
-import { go, Link, type WorkspaceRoute, type Show, write } from "../../address";
+import { go, Link, type WorkspaceRoute, type Show, write } from "../../routing";
 import { journeyFrom } from "../../document/model";
 import {
   Button,
@@ -17,9 +17,9 @@ import {
 } from "../../components";
 import { type Chosen, Drawing, figuresOf, FullHeight } from "../../components/drawing";
 import { Notice } from "../../components/notice";
-import { many, number } from "../../words/numbers";
-import { titleOf } from "../../words/states";
-import { date } from "../../words/times";
+import { many, number } from "../../format/numbers";
+import { titleOf } from "../../format/states";
+import { date } from "../../format/times";
 import { convertedOf, ratedOf, Journeys, JourneyState, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { useMessagePeriod } from "../../api/analytics/daily";

@@ -1,5 +1,5 @@
 import { useState } from "react";
-import { Link, type WorkspaceRoute } from "../../address";
+import { Link, type WorkspaceRoute } from "../../routing";
 import { textOf, valueAt } from "../../document/values";
 import {
   AsCommand,
@@ -15,8 +15,8 @@ import {
   Time,
 } from "../../components";
 import { ConversionRate, EntryTrend, StageBar } from "../../components/journey-cells";
-import { many, number } from "../../words/numbers";
-import { journeyTitle, titleOf } from "../../words/states";
+import { many, number } from "../../format/numbers";
+import { journeyTitle, titleOf } from "../../format/states";
 import {
   call,
   type Draft,

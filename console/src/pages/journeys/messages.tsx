@@ -4,7 +4,7 @@ import { actionKey } from "../../document/actions";
 import type { Stage } from "../../document/model";
 import { withSamples } from "../../document/samples";
 import { Quiet } from "../../components";
-import { number, percent } from "../../words/numbers";
+import { number, percent } from "../../format/numbers";
 import type { ReportResponse } from "../../api";
 import { parsePlace } from "../../document/place";
 import style from "./stage-panel.module.css";

@@ -1,11 +1,11 @@
 // The metrics of the selected stage, with links to the records they count.
 import { Fragment } from "react";
-import { type Filter, Link, type WorkspaceRoute } from "../../address";
+import { type Filter, Link, type WorkspaceRoute } from "../../routing";
 import type { Journey } from "../../document/model";
 import { buttonClass, IconButton, Panel } from "../../components";
-import { number } from "../../words/numbers";
-import { titleOf } from "../../words/states";
-import { span } from "../../words/times";
+import { number } from "../../format/numbers";
+import { titleOf } from "../../format/states";
+import { span } from "../../format/times";
 import { entriesOf, type ReportResponse } from "../../api";
 import style from "./stage-panel.module.css";
 import { Messages } from "./messages";

@@ -1,7 +1,7 @@
 // The statuses of a journey, and the tag that shows one.
 import { type IconName, Tag, type Tone } from "../../components";
 import { JourneyState } from "../../api";
-import { titleOf } from "../../words/states";
+import { titleOf } from "../../format/states";
 
 interface Look {
   state: JourneyState;

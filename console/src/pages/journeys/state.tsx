@@ -1,8 +1,8 @@
 // The dialogs that change a journey's status or delete it.
 import { useState } from "react";
 import { Check, Decision, Notice, Tag, useWho } from "../../components";
-import { many, number } from "../../words/numbers";
-import { journeyTitle, titleOf } from "../../words/states";
+import { many, number } from "../../format/numbers";
+import { journeyTitle, titleOf } from "../../format/states";
 import { change, ifSupported, type JourneyInfo, Journeys, JourneyState, refreshAll } from "../../api";
 import style from "./state.module.css";
 import { lookOf, looks } from "./state-tag";

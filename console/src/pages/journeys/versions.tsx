@@ -1,10 +1,10 @@
 // A journey's versions, with the customers in progress on each: migrate them, or roll back.
 import { useState } from "react";
-import { go, Link } from "../../address";
+import { go, Link } from "../../routing";
 import { Button, type Column, Decision, Panel, Quiet, Table, Tag, useWho } from "../../components";
 import { MigrationForm } from "../../components/migration";
-import { number } from "../../words/numbers";
-import { date } from "../../words/times";
+import { number } from "../../format/numbers";
+import { date } from "../../format/times";
 import { type JourneyInfo, Journeys, type VersionInfo, refreshAll, useRead } from "../../api";
 import { useStageTitles } from "../../api/journeys/journey";
 import { useCanMigrate, useMigration } from "../../api/journeys/migrations";

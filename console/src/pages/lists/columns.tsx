@@ -1,7 +1,7 @@
 // The mapping of a file's columns, a preview of its first rows, and the rows with problems.
 import { type Column, Panel, Quiet, Table, Tag } from "../../components";
-import { number } from "../../words/numbers";
-import { sentence } from "../../words/states";
+import { number } from "../../format/numbers";
+import { sentence } from "../../format/states";
 import { type ImportedOptOut, readJson, showPlain } from "../../api";
 import { type AudienceColumn, type AudienceRow, ColumnFormat, ColumnRole } from "../../api/audiences/audiences";
 import { SuppressionReason } from "../../api/messaging/suppressions";

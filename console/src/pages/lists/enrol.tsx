@@ -1,6 +1,6 @@
 // Enrols a list of people from a file in a journey. The server reads the file and proposes how to use its columns.
 import { useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import {
   AsCommand,
   Button,
@@ -15,8 +15,8 @@ import {
   ErrorBox,
   Waiting,
 } from "../../components";
-import { quoted } from "../../words/shell";
-import { journeyTitle } from "../../words/states";
+import { quoted } from "../../format/shell";
+import { journeyTitle } from "../../format/states";
 import { type JourneyInfo, Journeys, useRead } from "../../api";
 import { Access } from "../../api/access/access";
 import { ColumnRole, ListPurpose } from "../../api/audiences/audiences";

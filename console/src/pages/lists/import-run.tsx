@@ -1,10 +1,10 @@
 // Previews an import, runs it on confirmation, and shows the result.
 import { useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { Button, buttonClass, ErrorBox, Notice, Panel } from "../../components";
-import type { ApiError } from "../../words/api-error";
-import { many, number } from "../../words/numbers";
-import { moment } from "../../words/times";
+import type { ApiError } from "../../format/api-error";
+import { many, number } from "../../format/numbers";
+import { moment } from "../../format/times";
 import { ImportStatus, refreshAll, toApiError } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
 import style from "./lists.module.css";

@@ -1,8 +1,8 @@
 // Creates or updates customers from a contact list, without starting a journey.
 import { useState } from "react";
-import type { WorkspaceRoute } from "../../address";
+import type { WorkspaceRoute } from "../../routing";
 import { AsCommand, Button, Page, Panel, Quiet } from "../../components";
-import { quoted } from "../../words/shell";
+import { quoted } from "../../format/shell";
 import { ListPurpose } from "../../api/audiences/audiences";
 import style from "./lists.module.css";
 import { ImportRun } from "./import-run";

@@ -2,12 +2,12 @@
 import { type ReactNode, useState } from "react";
 import { ErrorBox, Notice, Panel, Quiet, TextField, Waiting } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
-import { fieldErrors } from "../../words/api-error";
-import { newId } from "../../words/ids";
-import { bytes, many, number } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { sentence } from "../../words/states";
-import { zoneName } from "../../words/times";
+import { fieldErrors } from "../../format/api-error";
+import { newId } from "../../format/ids";
+import { bytes, many, number } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { sentence } from "../../format/states";
+import { zoneName } from "../../format/times";
 import { call, useAnswer, useSettled } from "../../api";
 import { type AudienceColumn, Audiences, ColumnFormat, ListPurpose } from "../../api/audiences/audiences";
 import { timeout } from "./batches";

@@ -1,9 +1,9 @@
 // Checks every row, says what would happen, enrols on confirmation, and shows the result.
 import { useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
-import { list, many, number } from "../../words/numbers";
-import type { ApiError } from "../../words/api-error";
+import { list, many, number } from "../../format/numbers";
+import type { ApiError } from "../../format/api-error";
 import { refreshAll, toApiError } from "../../api";
 import { EnrolmentStatus } from "../../api/audiences/audiences";
 import { useTitles } from "../../api/journeys/titles";

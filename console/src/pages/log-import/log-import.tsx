@@ -1,13 +1,13 @@
 // Imports an event log for Path Finder. The server reads the file and proposes which columns to use.
 import { create } from "@bufbuild/protobuf";
 import { useState } from "react";
-import { usePermissions, type WorkspaceRoute } from "../../address";
+import { usePermissions, type WorkspaceRoute } from "../../routing";
 import { AsCommand, Button, Notice, Page, Panel, Quiet, TextField, ErrorBox, Waiting } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
-import { newId } from "../../words/ids";
-import { bytes, many } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { zoneName } from "../../words/times";
+import { newId } from "../../format/ids";
+import { bytes, many } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { zoneName } from "../../format/times";
 import { call, useAnswer, useSettled } from "../../api";
 import { type EventLogMapping, EventLogMappingSchema, EventLogs } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";

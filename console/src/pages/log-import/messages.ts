@@ -1,5 +1,5 @@
 // The file reader's messages name command-line flags. On this page, they should name its fields.
-import { sentence } from "../../words/states";
+import { sentence } from "../../format/states";
 
 const advice: [RegExp, string][] = [
   [/use --date-order day or --date-order month/, "choose the date order"],

@@ -1,6 +1,6 @@
 // The first events of a file, and the rows that cannot be imported.
 import { type Column, Panel, Quiet, Table } from "../../components";
-import { many, number } from "../../words/numbers";
+import { many, number } from "../../format/numbers";
 import type { EventLogPreview, EventLogRejection } from "../../api/signals/event-logs";
 import { inOwnWords } from "./messages";
 

@@ -1,9 +1,9 @@
 // Runs an import, and shows its progress and its result.
 import { useEffect, useEffectEvent, useRef, useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { Button, buttonClass, Notice, Panel, ErrorBox } from "../../components";
-import type { ApiError } from "../../words/api-error";
-import { many, number } from "../../words/numbers";
+import type { ApiError } from "../../format/api-error";
+import { many, number } from "../../format/numbers";
 import { refreshAll, toApiError } from "../../api";
 import type { EventLogPreview } from "../../api/signals/event-logs";
 import style from "./log-import.module.css";

@@ -1,7 +1,7 @@
 // Imports a file: the server converts it, and the browser saves the titles, publishes the definition and sends the signals.
 import { fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
 import { Code, ConnectError } from "@connectrpc/connect";
-import { myName } from "../../words/me";
+import { myName } from "../../format/me";
 import { call, type Signal, Signals, stream, toApiError } from "../../api";
 import {
   ConvertEventLogResponseSchema,

@@ -1,7 +1,7 @@
 import { type ReactNode, useEffect } from "react";
 import { Notice } from "../../components";
-import type { ApiError } from "../../words/api-error";
-import { span } from "../../words/times";
+import type { ApiError } from "../../format/api-error";
+import { span } from "../../format/times";
 import style from "./login.module.css";
 
 /** The frame of the pages that are shown without the console's navigation. */

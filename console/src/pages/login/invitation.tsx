@@ -10,8 +10,8 @@ import {
 } from "../../api/access/people";
 import { Button, buttonClass, TextField, useWrite, Waiting } from "../../components";
 import { bind } from "../../components/submit";
-import { fieldErrors } from "../../words/api-error";
-import { list } from "../../words/numbers";
+import { fieldErrors } from "../../format/api-error";
+import { list } from "../../format/numbers";
 import { Card, Refusal } from "./card";
 import { ProviderButtons } from "./provider";
 import { usePasswordLogin } from "./second-factor";

@@ -2,7 +2,7 @@
 import { change, useAnswer, useRead } from "../../api";
 import { browserSession, type LoginOption, People } from "../../api/access/people";
 import { Button, buttonClass, useWrite, Waiting } from "../../components";
-import { type ApiError, Failed, refusal } from "../../words/api-error";
+import { type ApiError, Failed, refusal } from "../../format/api-error";
 import { Card, Refusal } from "./card";
 import style from "./login.module.css";
 

@@ -6,7 +6,7 @@ import type { LoginResponse } from "../../api/access/people";
 import { Button, useWrite } from "../../components";
 import { CodeField, NewKey, RecoveryCodes } from "../../components/one-time-codes";
 import { bind } from "../../components/submit";
-import { Failed } from "../../words/api-error";
+import { Failed } from "../../format/api-error";
 import { Card, Refusal } from "./card";
 
 interface Options {

@@ -9,7 +9,7 @@ import {
 } from "../../api/access/login-tests";
 import { profileTitle, workspaceTitle } from "../../api/access/people";
 import { buttonClass, type Column, Command, Notice, Quiet, Table, Waiting } from "../../components";
-import { type ApiError, Failed } from "../../words/api-error";
+import { type ApiError, Failed } from "../../format/api-error";
 import { Card, Refusal } from "./card";
 
 const redirectedUrl = location.href;

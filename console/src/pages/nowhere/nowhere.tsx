@@ -1,4 +1,4 @@
-import { Link, type WorkspaceRoute } from "../../address";
+import { Link, type WorkspaceRoute } from "../../routing";
 import { buttonClass, Empty, Page } from "../../components";
 
 export default function Nowhere({ place }: { place: Extract<WorkspaceRoute, { page: "nowhere" }> }) {

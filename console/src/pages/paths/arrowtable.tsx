@@ -1,7 +1,7 @@
 // The arrows of the map as a table.
 import type { ReactNode } from "react";
 import { type Column, Table } from "../../components";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import type { Edge } from "../../api/path-reports";
 import { Behind } from "./behind";
 import { short, type Names } from "./names";

@@ -1,6 +1,6 @@
 // The customers behind a number.
 import type { ReactNode } from "react";
-import { type Condition, Link, type WorkspaceRoute } from "../../address";
+import { type Condition, Link, type WorkspaceRoute } from "../../routing";
 import type { ViewProps } from "./view";
 
 /** The customers of these paths who also fulfil a condition: as many as the number that has it. */

@@ -1,6 +1,6 @@
 // Describes the conditions that select the paths behind a number in a table, funnel, cohort or attribution report.
-import type { Condition, Place } from "../../address";
-import { micros, moment } from "../../words/times";
+import type { Condition, Place } from "../../routing";
+import { micros, moment } from "../../format/times";
 import { END, type Names } from "./names";
 import { Step } from "./steps";
 

@@ -1,9 +1,9 @@
 // Two groups of customers beside each other: what they do differently, and whether that may be chance.
 import type { ReactNode } from "react";
-import { type Condition, groupOf, othersOf } from "../../address";
+import { type Condition, groupOf, othersOf } from "../../routing";
 import { Button, Chip, type Column, Empty, Panel, Shown, Table } from "../../components";
-import { number, rate, percent } from "../../words/numbers";
-import { span } from "../../words/times";
+import { number, rate, percent } from "../../format/numbers";
+import { span } from "../../format/times";
 import { Journeys, useRead } from "../../api";
 import type { Comparison } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";

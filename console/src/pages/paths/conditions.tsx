@@ -1,9 +1,9 @@
 // Whose paths are shown: the conditions, how they are taken away, and how new ones come.
 import { lazy, type ReactNode, Suspense } from "react";
-import { type Condition, conditionOf, type PathsPlace } from "../../address";
+import { type Condition, conditionOf, type PathsPlace } from "../../routing";
 import { useAudienceOptions } from "../../api/audiences/audience-list";
 import { Chip, Menu, type MenuItem, Picker, Spoken } from "../../components";
-import { dayKey, now } from "../../words/times";
+import { dayKey, now } from "../../format/times";
 import { CellWords, cellKeys, FunnelWords, Time } from "./cell-words";
 import { END, type Names, START } from "./names";
 import { Pair, Step, Steps } from "./steps";

@@ -1,7 +1,7 @@
 // Where customers leave the ways of a journey, or those that most customers go.
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { type Column, Empty, Panel, Shown, Table } from "../../components";
-import { many, number } from "../../words/numbers";
+import { many, number } from "../../format/numbers";
 import { completeReport, unlimited } from "../../api/analytics/path-records";
 import type { Conformance } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";

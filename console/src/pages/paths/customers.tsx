@@ -1,10 +1,10 @@
 // Lists paths with their customers, most recently active first.
-import { conditionsOf, Link, rangeOf } from "../../address";
+import { conditionsOf, Link, rangeOf } from "../../routing";
 import { startDownload } from "../../api/customers/start-download";
 import { AsCommand, Button, type Column, Empty, Panel, savedCells, SaveTable, Shown, Table } from "../../components";
-import { many, number } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { micros, moment, span } from "../../words/times";
+import { many, number } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { micros, moment, span } from "../../format/times";
 import { allCases } from "../../api/analytics/path-records";
 import type { Case, Reports } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";

@@ -1,8 +1,8 @@
 // What is chosen in the map, with all its figures.
-import type { Condition, PathMeasure } from "../../address";
+import type { Condition, PathMeasure } from "../../routing";
 import { Button, Panel } from "../../components";
-import { number } from "../../words/numbers";
-import { span } from "../../words/times";
+import { number } from "../../format/numbers";
+import { span } from "../../format/times";
 import type { Edge } from "../../api/path-reports";
 import { Behind } from "./behind";
 import { figureOf, valueOf } from "./measures";

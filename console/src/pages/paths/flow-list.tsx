@@ -1,6 +1,6 @@
 // Chooses the flow that the map shows.
 import { Panel } from "../../components";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import { ALL_FLOWS, type Flow } from "./flows";
 import style from "./paths.module.css";
 import type { ViewProps } from "./view";

@@ -1,6 +1,6 @@
 // Splits a map into flows: groups of activities that the same customers go through, such as buying or onboarding.
 import { partsOf } from "../../components/drawing/network-packing";
-import { ENROLLED } from "../../words/notices";
+import { ENROLLED } from "../../format/notices";
 import type { Log, Ranked } from "./choose";
 
 /** The value of `flow` in the URL that shows all flows together. */

@@ -1,9 +1,9 @@
 // The flow: where customers are after each step, from the beginning, after an activity or before one.
 import { type CSSProperties, useMemo, useRef, useState } from "react";
-import { Link as Way, type WorkspaceRoute } from "../../address";
+import { Link as Way, type WorkspaceRoute } from "../../routing";
 import { Check, Choice, type Column, Panel, Picker, Shown, Table } from "../../components";
 import { usePane } from "../../components/drawing/pane";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import type { Link } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
 import { customersBehind } from "./behind";

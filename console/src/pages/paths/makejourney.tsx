@@ -1,10 +1,10 @@
 // From paths to the draft of a journey, with what it would do with the customers who took them.
 import { useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { Decision, Shown, TextField } from "../../components";
-import { myName } from "../../words/me";
-import { many, number } from "../../words/numbers";
-import { Failed, refusal } from "../../words/api-error";
+import { myName } from "../../format/me";
+import { many, number } from "../../format/numbers";
+import { Failed, refusal } from "../../format/api-error";
 import { change, Journeys, useRead } from "../../api";
 import { usePathDraft } from "../../api/analytics/paths";
 import { zoneForNewJourney } from "../../api/workspaces/workspaces";

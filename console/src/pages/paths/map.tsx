@@ -6,7 +6,7 @@ import type { Pane } from "../../components/drawing/layout";
 import { Network } from "../../components/drawing/network";
 import { useFittingSize } from "../../components/drawing/network-fit";
 import { shapeOf } from "../../components/drawing/network-layout";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import type { Edge } from "../../api/path-reports";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { choose, type Ranked } from "./choose";

@@ -1,6 +1,6 @@
 // What the figures at the arrows are about.
-import type { PathMeasure } from "../../address";
-import { number } from "../../words/numbers";
+import type { PathMeasure } from "../../routing";
+import { number } from "../../format/numbers";
 import type { Edge } from "../../api/path-reports";
 import { short } from "./names";
 

@@ -1,6 +1,6 @@
 // Activities as they are called and coloured on all views.
-import { noticeWords } from "../../words/notices";
-import { decimal, many, percent } from "../../words/numbers";
+import { noticeWords } from "../../format/notices";
+import { decimal, many, percent } from "../../format/numbers";
 import type { Variant } from "../../api/path-reports";
 
 /** The server's names for what comes before the first event and after the last. */

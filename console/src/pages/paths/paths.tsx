@@ -1,9 +1,9 @@
 // Path Finder: the paths that customers really take.
 import { type ComponentType, lazy, Suspense, useMemo } from "react";
-import { go, Link, type PathsPlace, type PathView, type WorkspaceRoute } from "../../address";
+import { go, Link, type PathsPlace, type PathView, type WorkspaceRoute } from "../../routing";
 import { Button, buttonClass, Choice, Empty, Explanation, Notice, Page, Panel, Shown, Waiting } from "../../components";
-import { many } from "../../words/numbers";
-import { date, micros, span } from "../../words/times";
+import { many } from "../../format/numbers";
+import { date, micros, span } from "../../format/times";
 import { type Answered, usePathReports } from "../../api/analytics/paths";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { type Log, rank } from "./choose";

@@ -1,5 +1,5 @@
 // Path Finder's conditions on properties, which are those of a card.
-import { type Where, whereOf } from "../../address/conditions";
+import { type Where, whereOf } from "../../routing/conditions";
 import { cardOf } from "./analytics/places";
 import { undeclared, useProperties } from "./analytics/properties";
 import { AddWhere, WhereRows } from "./analytics/where-fields";

@@ -1,6 +1,6 @@
 // The paths behind a number on Home or in Analytics, as a list in Records.
 import { useMemo } from "react";
-import { go, Link, type PathsPlace, type WorkspaceRoute } from "../../address";
+import { go, Link, type PathsPlace, type WorkspaceRoute } from "../../routing";
 import { usePathReports } from "../../api/analytics/paths";
 import { buttonClass, Explanation, Page } from "../../components";
 import { ExportLink, RecordTabs } from "../../components/record-tabs";

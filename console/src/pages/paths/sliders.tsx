@@ -1,7 +1,7 @@
 // How much of the map is shown, and what that leaves out.
 import { useId } from "react";
 import { Button } from "../../components";
-import { many, number, percent } from "../../words/numbers";
+import { many, number, percent } from "../../format/numbers";
 import type { Chosen, Ranked } from "./choose";
 import style from "./paths.module.css";
 import type { ViewProps } from "./view";

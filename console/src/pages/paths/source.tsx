@@ -1,10 +1,10 @@
 // The data source of Path Finder and of the paths in Records.
-import { go, type PathsPlace, type WorkspaceRoute } from "../../address";
+import { go, type PathsPlace, type WorkspaceRoute } from "../../routing";
 import { Picker } from "../../components";
 import { Journeys } from "../../api/generated/sojourn/v1/journeys_pb";
 import { usePathDefinitions } from "../../api/analytics/paths";
 import { useRead } from "../../api/core/read";
-import { journeyTitle } from "../../words/states";
+import { journeyTitle } from "../../format/states";
 
 /** Chooses what paths are made of: all signals, those of a path definition or of a journey, or the stages of a journey. */
 export function Source({ place }: { place: Extract<WorkspaceRoute, { page: "paths" | "records" }> }) {

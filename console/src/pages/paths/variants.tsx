@@ -1,9 +1,9 @@
 // Whole paths, the most frequent first.
 import { useMemo, useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { Button, type Column, Panel, Table } from "../../components";
-import { many, number } from "../../words/numbers";
-import { span } from "../../words/times";
+import { many, number } from "../../format/numbers";
+import { span } from "../../format/times";
 import { completeReport, unlimited } from "../../api/analytics/path-records";
 import type { Variant } from "../../api/path-reports";
 import { Behind } from "./behind";

@@ -1,4 +1,4 @@
-import type { PathsPlace, WorkspaceRoute } from "../../address";
+import type { PathsPlace, WorkspaceRoute } from "../../routing";
 import type { Ranked } from "./choose";
 import type { Names } from "./names";
 

@@ -1,7 +1,7 @@
 // Where paths end, and where customers wait.
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { type Column, Explanation, Panel, Picker, Shown, Table } from "../../components";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import type { Reports, Wait } from "../../api/path-reports";
 import { usePathReports } from "../../api/analytics/paths";
 import { Behind } from "./behind";

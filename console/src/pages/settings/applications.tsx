@@ -1,6 +1,6 @@
 // Connected applications: the service accounts that programs use, and their tokens.
 import { useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { change, refreshAll, useRead } from "../../api";
 import { Access, type ServiceAccount } from "../../api/access/access";
 import {
@@ -19,8 +19,8 @@ import {
   TextField,
   Time,
 } from "../../components";
-import { myName } from "../../words/me";
-import { list, number } from "../../words/numbers";
+import { myName } from "../../format/me";
+import { list, number } from "../../format/numbers";
 import style from "./access.module.css";
 import { useScope } from "./scope";
 import type { SectionProps } from "./sections";

@@ -1,6 +1,6 @@
 // The audit trail: who did what, and when.
 import { type ComponentProps, type FormEvent, Fragment, useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { identifierOf, toApiError, useAnswer } from "../../api";
 import { type AuditQuery, type AuditRow, exportAudit, readAuditPage } from "../../api/access/audit";
 import {
@@ -22,8 +22,8 @@ import {
   useWrite,
 } from "../../components";
 import { download } from "../../components/csv";
-import { number } from "../../words/numbers";
-import { clockSeconds, date, dayKey, exact, micros, now, parseDay } from "../../words/times";
+import { number } from "../../format/numbers";
+import { clockSeconds, date, dayKey, exact, micros, now, parseDay } from "../../format/times";
 import style from "./access.module.css";
 import { operationFilter, operationTitle } from "./operations";
 import { useScope } from "./scope";

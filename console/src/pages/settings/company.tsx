@@ -1,6 +1,6 @@
 // The workspace's settings and company details, and its deletion.
 import { useState } from "react";
-import { defaultWorkspace } from "../../address";
+import { defaultWorkspace } from "../../routing";
 import { change, refreshAll } from "../../api";
 import { useSession } from "../../api/access/session";
 import { titleOf, useWorkspace, type Workspace, Workspaces } from "../../api/workspaces/workspaces";
@@ -20,8 +20,8 @@ import {
 import { RecordingCheck } from "../../components/recording-check";
 import { bind } from "../../components/submit";
 import { TimeZoneField } from "../../components/time-zone-field";
-import { fieldErrors } from "../../words/api-error";
-import { myName } from "../../words/me";
+import { fieldErrors } from "../../format/api-error";
+import { myName } from "../../format/me";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 

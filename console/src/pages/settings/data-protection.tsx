@@ -25,8 +25,8 @@ import {
   useWho,
   useWrite,
 } from "../../components";
-import { many, number } from "../../words/numbers";
-import { exact } from "../../words/times";
+import { many, number } from "../../format/numbers";
+import { exact } from "../../format/times";
 import style from "./access.module.css";
 import type { SectionProps } from "./sections";
 

@@ -1,8 +1,8 @@
 import { lazy, Suspense, useState } from "react";
-import { go, OutsideLink, type WorkspaceRoute } from "../../address";
+import { go, OutsideLink, type WorkspaceRoute } from "../../routing";
 import { AsCommand, Button, type Column, Empty, Notice, Panel, Quiet, Shown, Table, Tag } from "../../components";
-import { number } from "../../words/numbers";
-import { at as atTime } from "../../words/times";
+import { number } from "../../format/numbers";
+import { at as atTime } from "../../format/times";
 import { Breaker, type Endpoint, type EndpointState, Journeys, useRead } from "../../api";
 import { DeleteEndpoint, PutEndpoint } from "./endpoint";
 import { FailedActions } from "./failed";

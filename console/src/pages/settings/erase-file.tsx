@@ -17,9 +17,9 @@ import {
   useWho,
   useWrite,
 } from "../../components";
-import { Failed, refusal } from "../../words/api-error";
-import { many, number } from "../../words/numbers";
-import { sentence } from "../../words/states";
+import { Failed, refusal } from "../../format/api-error";
+import { many, number } from "../../format/numbers";
+import { sentence } from "../../format/states";
 import style from "./access.module.css";
 
 const mostBytes = 8 * 1024 * 1024;

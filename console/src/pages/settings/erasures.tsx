@@ -1,6 +1,6 @@
 // The receipts of erased customers.
 import { Fragment, useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { change, refreshAll, useRead } from "../../api";
 import { identifierOf } from "../../api/customers/customers";
 import { type Erasure, ErasureState, Privacy } from "../../api/customers/privacy";
@@ -24,8 +24,8 @@ import {
   usePager,
   useWho,
 } from "../../components";
-import { list, many, number } from "../../words/numbers";
-import { exact } from "../../words/times";
+import { list, many, number } from "../../format/numbers";
+import { exact } from "../../format/times";
 import style from "./access.module.css";
 import EraseFile from "./erase-file";
 import type { SectionProps } from "./sections";

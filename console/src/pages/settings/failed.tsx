@@ -1,6 +1,6 @@
 // Failed actions of one endpoint, to retry or skip together.
 import { useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import {
   batchLimit,
   Button,
@@ -15,7 +15,7 @@ import {
   useBatch,
   useWho,
 } from "../../components";
-import { many, number } from "../../words/numbers";
+import { many, number } from "../../format/numbers";
 
 import { change, type Execution, Executions, type FailedInfo, listExecutions, refreshAll, useAnswer } from "../../api";
 import { type Titles, useTitles } from "../../api/journeys/titles";

@@ -1,6 +1,6 @@
 // The identifiers that belong to one person, and those that could not be linked.
 import { useState } from "react";
-import { type Identifier, Link } from "../../address";
+import { type Identifier, Link } from "../../routing";
 import {
   Button,
   Check,
@@ -18,8 +18,8 @@ import {
   Time,
   useWho,
 } from "../../components";
-import { many } from "../../words/numbers";
-import { sentence } from "../../words/states";
+import { many } from "../../format/numbers";
+import { sentence } from "../../format/states";
 import { change, type IdentityConflict, identifierOf, refreshAll } from "../../api";
 import { identifierText, type IdentitySettings, Linking, useConflicts, useIdentity } from "../../api/customers/linking";
 import { useCan } from "../../api/access/can";

@@ -1,6 +1,6 @@
 // The connected applications, the details of one, and the presets for connecting more.
 import { useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import { type EndpointOperation, Journeys, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { type Hook, Hooks } from "../../api/integrations/hooks";
@@ -22,8 +22,8 @@ import {
   Time,
 } from "../../components";
 import { LastDelivery } from "../../components/last-delivery";
-import { many } from "../../words/numbers";
-import { titleOf } from "../../words/states";
+import { many } from "../../format/numbers";
+import { titleOf } from "../../format/states";
 import { labelOf } from "./credentials";
 import { StateTag } from "./endpoints";
 import { AddCustom, PutIntegration, RemoveIntegration } from "./integration-form";

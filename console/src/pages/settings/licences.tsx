@@ -1,5 +1,5 @@
 // What the console is made of, and where its source is.
-import { OutsideLink } from "../../address";
+import { OutsideLink } from "../../routing";
 import { type Column, Panel, Table } from "../../components";
 
 type Work = readonly [what: string, licence: string, source: string];

@@ -5,7 +5,7 @@ import { Logins, type LoginPolicy as Policy } from "../../api/generated/sojourn/
 import { useSession } from "../../api/access/session";
 import { Button, Check, Decision, Panel, SelectField, Shown } from "../../components";
 import { bind } from "../../components/submit";
-import { span } from "../../words/times";
+import { span } from "../../format/times";
 
 const lengths = [0.25, 0.5, 1, 2, 4, 8, 12, 24, 7 * 24, 30 * 24].map((hours) => hours * 3600);
 

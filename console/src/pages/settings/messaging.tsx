@@ -16,9 +16,9 @@ import {
   useWho,
   useWrite,
 } from "../../components";
-import { sentence } from "../../words/states";
-import { zoneName } from "../../words/times";
-import { Failed, refusal } from "../../words/api-error";
+import { sentence } from "../../format/states";
+import { zoneName } from "../../format/times";
+import { Failed, refusal } from "../../format/api-error";
 import { call, change, Journeys, keyOf, queries, toApiError, useRead } from "../../api";
 import { type ContactPolicy, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";

@@ -5,8 +5,8 @@ import { Members } from "../../api/generated/sojourn/v1/members_pb";
 import { type Offboarding, type OffboardingItem, People, type Person, workspaceTitle } from "../../api/access/people";
 import { Check, Decision, ErrorBox, Notice, SelectField, Shown, Time } from "../../components";
 import { bind } from "../../components/submit";
-import { Failed, refusal } from "../../words/api-error";
-import { list, many } from "../../words/numbers";
+import { Failed, refusal } from "../../format/api-error";
+import { list, many } from "../../format/numbers";
 import type { Props as Shared } from "./people-dialogs";
 
 type Props = Shared & { person: Person };

@@ -6,7 +6,7 @@ import { Button, Decision, Dialog, ErrorBox, Panel, Shown, TextField, useWrite }
 import dialog from "../../components/dialog.module.css";
 import { CodeField, NewKey, RecoveryCodes } from "../../components/one-time-codes";
 import { bind } from "../../components/submit";
-import { many } from "../../words/numbers";
+import { many } from "../../format/numbers";
 import style from "./settings.module.css";
 
 /** Checking a password may have to wait its turn. */

@@ -1,5 +1,5 @@
 // The names of audited operations in words, and back again for the filter, which the server applies to the names.
-import { titleOf } from "../../words/states";
+import { titleOf } from "../../format/states";
 
 const terms = [
   ["put", "save"],

@@ -7,7 +7,7 @@ import { useSession } from "../../api/access/session";
 import { Button, Command, Decision, Dialog, Notice, SelectField, TextField } from "../../components";
 import dialog from "../../components/dialog.module.css";
 import { bind } from "../../components/submit";
-import { at } from "../../words/times";
+import { at } from "../../format/times";
 
 export type Issued = InviteResponse;
 

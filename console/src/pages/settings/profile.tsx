@@ -5,12 +5,12 @@ import { People } from "../../api/access/people";
 import { refreshSession, useSession } from "../../api/access/session";
 import { Button, Choice, ErrorBox, Notice, Panel, Quiet, SelectField, TextField, useWrite } from "../../components";
 import { bind } from "../../components/submit";
-import { type Density, density, setDensity, setTheme, type Theme, theme } from "../../look/theme";
-import { fieldErrors } from "../../words/api-error";
-import { browserFormats, saveBrowserFormats } from "../../words/formats";
-import { myName, setMyName } from "../../words/me";
-import { decimal, numberFormats } from "../../words/numbers";
-import { dateFormats, moment, now, zoneName } from "../../words/times";
+import { type Density, density, setDensity, setTheme, type Theme, theme } from "../../styles/theme";
+import { fieldErrors } from "../../format/api-error";
+import { browserFormats, saveBrowserFormats } from "../../format/formats";
+import { myName, setMyName } from "../../format/me";
+import { decimal, numberFormats } from "../../format/numbers";
+import { dateFormats, moment, now, zoneName } from "../../format/times";
 import style from "./settings.module.css";
 
 const themes: readonly (readonly [Theme, string])[] = [

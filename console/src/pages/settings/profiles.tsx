@@ -16,8 +16,8 @@ import {
   Table,
   TextField,
 } from "../../components";
-import { myName } from "../../words/me";
-import { many } from "../../words/numbers";
+import { myName } from "../../format/me";
+import { many } from "../../format/numbers";
 import { profileTitle } from "../../api/access/people";
 import style from "./access.module.css";
 import { useScope } from "./scope";

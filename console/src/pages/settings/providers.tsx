@@ -24,7 +24,7 @@ import {
 import { useSecretFields } from "../../api/integrations/secrets";
 import { draftOf, SecretField } from "../../components/secret-field";
 import { bind } from "../../components/submit";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 import { useProfiles } from "./people-dialogs";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";

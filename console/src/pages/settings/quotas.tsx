@@ -5,9 +5,9 @@ import { useSession } from "../../api/access/session";
 import { QUOTAS, type QuotaUsage, useWorkspace, Workspaces } from "../../api/workspaces/workspaces";
 import { Button, Decision, Panel, Quiet, Shown, TextField } from "../../components";
 import { bind } from "../../components/submit";
-import { myName } from "../../words/me";
-import { number, percent } from "../../words/numbers";
-import { now, span } from "../../words/times";
+import { myName } from "../../format/me";
+import { number, percent } from "../../format/numbers";
+import { now, span } from "../../format/times";
 import style from "./quotas.module.css";
 import type { SectionProps } from "./sections";
 

@@ -20,7 +20,7 @@ import {
 } from "../../components";
 import dialog from "../../components/dialog.module.css";
 import { bind } from "../../components/submit";
-import { myName } from "../../words/me";
+import { myName } from "../../format/me";
 import type { SectionProps } from "./sections";
 import style from "./settings.module.css";
 

@@ -1,5 +1,5 @@
 // Lets people with a grant on `*` switch a section between this workspace and the whole cluster.
-import { go } from "../../address";
+import { go } from "../../routing";
 import { useSession } from "../../api/access/session";
 import { Choice } from "../../components";
 import type { SectionProps } from "./sections";

@@ -1,6 +1,6 @@
 // The sections of Settings, in the order of its navigation.
 import { type ComponentType, lazy } from "react";
-import type { SettingsPart, WorkspaceRoute } from "../../address";
+import type { SettingsPart, WorkspaceRoute } from "../../routing";
 import type { Session } from "../../api/access/session";
 
 export interface SectionProps {

@@ -18,7 +18,7 @@ import {
   useWrite,
 } from "../../components";
 import { bind } from "../../components/submit";
-import { fieldErrors } from "../../words/api-error";
+import { fieldErrors } from "../../format/api-error";
 import { OneTimeCodes } from "./one-time-codes";
 import style from "./settings.module.css";
 

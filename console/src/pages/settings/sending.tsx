@@ -1,6 +1,6 @@
 // The cluster's email provider, sender, public URL and tracking.
 import { useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { change, refreshAll, useRead } from "../../api";
 import { EmailSetup, type EmailSetupStatus, Secrets, Source } from "../../api/messaging/email-setup";
 import {
@@ -17,9 +17,9 @@ import {
   useWrite,
 } from "../../components";
 import { bind } from "../../components/submit";
-import { fieldErrors } from "../../words/api-error";
-import { myName } from "../../words/me";
-import { sentence } from "../../words/states";
+import { fieldErrors } from "../../format/api-error";
+import { myName } from "../../format/me";
+import { sentence } from "../../format/states";
 import { ENCRYPTIONS, joinRelay, type RelayAddress, splitRelay } from "./relay-url";
 import style from "./settings.module.css";
 

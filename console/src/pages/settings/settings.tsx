@@ -1,5 +1,5 @@
 import { Suspense } from "react";
-import { go, Link } from "../../address";
+import { go, Link } from "../../routing";
 import { useSession } from "../../api/access/session";
 import { Empty, Page, Panel, Picker, Waiting } from "../../components";
 import { GROUPS, isAvailable, type SectionProps, SECTIONS } from "./sections";

@@ -4,7 +4,7 @@ import { change, Journeys, refreshAll, useRead } from "../../api";
 import { type EventStream, EventStreams } from "../../api/integrations/event-streams";
 import { Check, Decision, Notice, SelectField, TextField, useWho } from "../../components";
 import { bind } from "../../components/submit";
-import { localTime, micros, parseLocalTime, zoneName } from "../../words/times";
+import { localTime, micros, parseLocalTime, zoneName } from "../../format/times";
 import style from "./access.module.css";
 
 const TYPES = [

@@ -20,7 +20,7 @@ import {
   TextField,
   Time,
 } from "../../components";
-import { myName } from "../../words/me";
+import { myName } from "../../format/me";
 import style from "./access.module.css";
 
 export const splitList = (text: string) =>

@@ -1,6 +1,6 @@
 // The signal types and customer fields that the workspace has received.
 import { useState } from "react";
-import { Link, type WorkspaceRoute } from "../../address";
+import { Link, type WorkspaceRoute } from "../../routing";
 import {
   AsCommand,
   buttonClass,
@@ -16,9 +16,9 @@ import {
   Tag,
   Time,
 } from "../../components";
-import { list, number } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { titleOf } from "../../words/states";
+import { list, number } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { titleOf } from "../../format/states";
 import { jsonText, meant, useRead } from "../../api";
 import {
   fieldExpression,

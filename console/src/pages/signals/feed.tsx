@@ -1,6 +1,6 @@
 // Signals as they arrive, each with what it did.
 import { useEffect, useRef, useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import {
   AsCommand,
   Button,
@@ -16,10 +16,10 @@ import {
   ErrorBox,
   Waiting,
 } from "../../components";
-import { list } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { clockSeconds, dayKey, exact, now, when } from "../../words/times";
-import type { ApiError } from "../../words/api-error";
+import { list } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { clockSeconds, dayKey, exact, now, when } from "../../format/times";
+import type { ApiError } from "../../format/api-error";
 import { call, jsonText, toApiError, useSettled } from "../../api";
 import { type RecentSignal, SignalCatalogue, useCatalogue } from "../../api/signals/catalogue";
 import { useSignalTitles } from "../../api/signals/signal-titles";

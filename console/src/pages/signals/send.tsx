@@ -1,10 +1,10 @@
 // Sends one signal, and shows its receipt.
 import { useRef, useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { Button, ErrorBox, Icon, Panel, TextArea, TextField, useWrite } from "../../components";
-import { newId } from "../../words/ids";
+import { newId } from "../../format/ids";
 
-import { Failed, fieldErrors } from "../../words/api-error";
+import { Failed, fieldErrors } from "../../format/api-error";
 import { change, type Fate, identifierOf, jsonObjectError, type Receipt, refreshAll, Signals } from "../../api";
 import { useTitles } from "../../api/journeys/titles";
 import { useCan } from "../../api/access/can";

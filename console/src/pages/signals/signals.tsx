@@ -1,6 +1,6 @@
 // Unmatched signals, grouped by type because one mistake usually repeats many times.
 import { useMemo } from "react";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import {
   AsCommand,
   Button,
@@ -15,7 +15,7 @@ import {
   Tag,
   Time,
 } from "../../components";
-import { number } from "../../words/numbers";
+import { number } from "../../format/numbers";
 
 import {
   byType,

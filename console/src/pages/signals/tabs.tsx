@@ -1,4 +1,4 @@
-import { go } from "../../address";
+import { go } from "../../routing";
 import { Choice } from "../../components";
 
 const tabs = [

@@ -1,8 +1,8 @@
 // Adds addresses to the suppression list, and removes entries.
 import { useState } from "react";
 import { Decision, SelectField, TextArea, TextField, useWho } from "../../components";
-import { list, many, number } from "../../words/numbers";
-import { Failed, refusal } from "../../words/api-error";
+import { list, many, number } from "../../format/numbers";
+import { Failed, refusal } from "../../format/api-error";
 import { change, refreshAll, useRead } from "../../api";
 import {
   describeEntry,

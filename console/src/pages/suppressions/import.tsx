@@ -2,9 +2,9 @@
 import { useRef, useState } from "react";
 import { Button, Decision, Dialog, Notice, TextField, useWho } from "../../components";
 import { ConsentColumns, hasQuestions } from "../../components/consent-columns";
-import { bytes, many, number } from "../../words/numbers";
-import { sentence } from "../../words/states";
-import { Failed, refusal } from "../../words/api-error";
+import { bytes, many, number } from "../../format/numbers";
+import { sentence } from "../../format/states";
+import { Failed, refusal } from "../../format/api-error";
 import { change, refreshAll } from "../../api";
 import { type ImportSuppressionsResponse, SuppressionReason, Suppressions } from "../../api/messaging/suppressions";
 import { type DialogProps, ReasonField } from "./edit";

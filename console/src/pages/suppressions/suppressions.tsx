@@ -1,6 +1,6 @@
 // Addresses that the workspace must not contact.
 import { useState } from "react";
-import { go, type WorkspaceRoute } from "../../address";
+import { go, type WorkspaceRoute } from "../../routing";
 import {
   Button,
   type Column,
@@ -19,8 +19,8 @@ import {
 } from "../../components";
 import { startDownload } from "../../api/customers/start-download";
 import { asTextFormula, csvOf, save } from "../../components/csv";
-import { many } from "../../words/numbers";
-import { toDate } from "../../words/times";
+import { many } from "../../format/numbers";
+import { toDate } from "../../format/times";
 import { call, collect, toApiError, useAnswer, useSettled } from "../../api";
 import {
   describeEntry,

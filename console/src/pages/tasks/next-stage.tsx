@@ -1,5 +1,5 @@
 // Says where completing a task takes the customer. The server works it out with the journey's own rules.
-import { titleOf } from "../../words/states";
+import { titleOf } from "../../format/states";
 import { Status, useRead } from "../../api";
 import { type Completion, type Task, Tasks } from "../../api/executions/tasks";
 

@@ -1,11 +1,11 @@
 // Takes a task that somebody else has, and settles one: with what came of it, or why it cannot be done.
 import { useRef, useState } from "react";
-import { Link, OutsideLink } from "../../address";
+import { Link, OutsideLink } from "../../routing";
 import { Check, Choice, Decision, Quiet, Tag, TextArea, TextField, Time, useBatch, useWho } from "../../components";
-import { newId } from "../../words/ids";
-import { titleOf } from "../../words/states";
-import { now } from "../../words/times";
-import { Failed } from "../../words/api-error";
+import { newId } from "../../format/ids";
+import { titleOf } from "../../format/states";
+import { now } from "../../format/times";
+import { Failed } from "../../format/api-error";
 import { Executions, Journeys, readJson, refreshAll, showPlain, useRead } from "../../api";
 import { claimTask, completeTask, owedOf, type Task } from "../../api/executions/tasks";
 import { type Titles, useTitles } from "../../api/journeys/titles";

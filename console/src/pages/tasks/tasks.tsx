@@ -1,6 +1,6 @@
 // What journeys want people to do, and who does it.
 import { useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import {
   announce,
   AsCommand,
@@ -19,11 +19,11 @@ import {
   useWrite,
   ErrorBox,
 } from "../../components";
-import { newId } from "../../words/ids";
-import { myName } from "../../words/me";
-import { many } from "../../words/numbers";
-import { quoted } from "../../words/shell";
-import { titleOf } from "../../words/states";
+import { newId } from "../../format/ids";
+import { myName } from "../../format/me";
+import { many } from "../../format/numbers";
+import { quoted } from "../../format/shell";
+import { titleOf } from "../../format/states";
 import { refreshAll, useRead } from "../../api";
 import { claimTask, type Task, Tasks } from "../../api/executions/tasks";
 import { Complete, isOverdue, Take, titleOfTask } from "./settle";

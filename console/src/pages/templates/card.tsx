@@ -1,10 +1,10 @@
 // A template in the gallery: a thumbnail of the email, its subject, and the journeys that send it.
 import { Fragment, useEffect, useRef, useState } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { withSamples } from "../../document/samples";
 import { Time } from "../../components";
 import { showEmail } from "../../components/email/inert";
-import { broadcastOf, journeyTitle, titleOf } from "../../words/states";
+import { broadcastOf, journeyTitle, titleOf } from "../../format/states";
 import { call, useAnswer, useRead } from "../../api";
 import { Audiences } from "../../api/audiences/audiences";
 import { type Template, Templates } from "../../api/messaging/templates";

@@ -1,12 +1,12 @@
 // Copies a template or layout, with all its languages.
 import { useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { call, change, refreshAll } from "../../api";
 import { Templates } from "../../api/messaging/templates";
 import { Decision, TextField, useWho } from "../../components";
 import { slug } from "../../document/ids";
-import { Failed, refusal } from "../../words/api-error";
-import { titleOf } from "../../words/states";
+import { Failed, refusal } from "../../format/api-error";
+import { titleOf } from "../../format/states";
 import { draftNames } from "./draft";
 import { splitName } from "./language";
 

@@ -1,9 +1,9 @@
 // The fields of a template and of a layout.
 import { useRef } from "react";
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { SelectField, TextField } from "../../components";
 import { type FieldGroup, FieldPicker } from "../../components/field-picker";
-import { titleOf } from "../../words/states";
+import { titleOf } from "../../format/states";
 import { useRead } from "../../api";
 import { Part, Templates } from "../../api/messaging/templates";
 import { DEFAULT_COLOUR, type Parts, isDocument, joinLayout, splitLayout } from "./draft";

@@ -1,7 +1,7 @@
 // The earlier revisions of a template, and restoring one.
 import { useState } from "react";
 import { Decision, Quiet, Shown, Time, useWho } from "../../components";
-import { Failed, refusal } from "../../words/api-error";
+import { Failed, refusal } from "../../format/api-error";
 import { change, refreshAll, useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";

@@ -1,6 +1,6 @@
 // A tab for each language of a template or layout.
 import { useId, useState } from "react";
-import { go } from "../../address";
+import { go } from "../../routing";
 import { Button, Choice, Dialog, TextField } from "../../components";
 import { useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";

@@ -1,6 +1,6 @@
 // The email templates and layouts of a workspace.
 import { useState } from "react";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import { slug } from "../../document/ids";
 import {
   AsCommand,
@@ -18,7 +18,7 @@ import {
   Time,
   useWrite,
 } from "../../components";
-import { many } from "../../words/numbers";
+import { many } from "../../format/numbers";
 import { useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { Gallery } from "./card";

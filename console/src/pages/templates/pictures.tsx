@@ -5,9 +5,9 @@ import { useCan } from "../../api/access/can";
 import { Pictures } from "../../api/messaging/pictures";
 import { Button, ErrorBox, Notice, TextField, useWrite } from "../../components";
 import { slug } from "../../document/ids";
-import { Failed, fieldErrors, refusal } from "../../words/api-error";
-import { myName } from "../../words/me";
-import { decimal } from "../../words/numbers";
+import { Failed, fieldErrors, refusal } from "../../format/api-error";
+import { myName } from "../../format/me";
+import { decimal } from "../../format/numbers";
 import style from "./templates.module.css";
 
 const SCHEME = "picture:";

@@ -1,13 +1,13 @@
 // The server's rendering of a template for a chosen customer, and test sends.
 import { type MessageInitShape } from "@bufbuild/protobuf";
 import { useId, useState } from "react";
-import { type Identifier, Link } from "../../address";
+import { type Identifier, Link } from "../../routing";
 import { Button, Decision, Notice, Panel, Quiet, Shown, TextField, ErrorBox } from "../../components";
 import { EmailView } from "../../components/email/email";
 import { emailWithSamples } from "../../document/samples";
-import { list } from "../../words/numbers";
-import { sentence } from "../../words/states";
-import { Failed, fieldErrors } from "../../words/api-error";
+import { list } from "../../format/numbers";
+import { sentence } from "../../format/states";
+import { Failed, fieldErrors } from "../../format/api-error";
 import {
   call,
   change,

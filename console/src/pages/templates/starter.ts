@@ -3,7 +3,7 @@ import { call } from "../../api";
 import { SignalCatalogue } from "../../api/signals/catalogue";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { Workspaces } from "../../api/workspaces/workspaces";
-import { FIRST_NAME, FULL_NAME } from "../../words/person";
+import { FIRST_NAME, FULL_NAME } from "../../format/person";
 import { DEFAULT_COLOUR, type Draft, joinLayout } from "./draft";
 
 export interface Starter {

@@ -1,7 +1,7 @@
 // The editor of a template or layout.
 import { useId, useState } from "react";
 import { createPortal } from "react-dom";
-import { go, Link, type WorkspaceRoute } from "../../address";
+import { go, Link, type WorkspaceRoute } from "../../routing";
 import {
   announce,
   Button,
@@ -19,8 +19,8 @@ import {
   useWho,
   useWrite,
 } from "../../components";
-import { sentence, titleOf } from "../../words/states";
-import { Failed, fieldErrors, refusal } from "../../words/api-error";
+import { sentence, titleOf } from "../../format/states";
+import { Failed, fieldErrors, refusal } from "../../format/api-error";
 import { change, keyOf, queries, refreshAll, useAnswer, useRead } from "../../api";
 import { Part, type Template, Templates } from "../../api/messaging/templates";
 import { useCan } from "../../api/access/can";

@@ -1,6 +1,6 @@
-import { Link } from "../../address";
+import { Link } from "../../routing";
 import { buttonClass, Dialog } from "../../components";
-import { journeyTitle } from "../../words/states";
+import { journeyTitle } from "../../format/states";
 import { Journeys, useRead } from "../../api";
 import style from "./templates.module.css";
 

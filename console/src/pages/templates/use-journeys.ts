@@ -2,7 +2,7 @@
 import { allActionPaths } from "../../document/actions";
 import type { Value } from "../../document/nodes";
 import { isMap, textOf, valueAt } from "../../document/values";
-import { journeyTitle } from "../../words/states";
+import { journeyTitle } from "../../format/states";
 import { Journeys, call, useAnswer } from "../../api";
 
 /** Each journey takes a call, so only this many are read. */

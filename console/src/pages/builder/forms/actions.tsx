@@ -1,6 +1,6 @@
 // Lists of actions, and the form of each kind.
 import type { ReactNode } from "react";
-import { Link } from "../../../address";
+import { Link } from "../../../routing";
 import { type Path, isMap, itemPaths, textOf, titleOf, valueAt } from "../../../document";
 import { type ActionKind, actionKinds, isActionKind, kindOf, offeredActions } from "../../../document/actions";
 import { actionLabel } from "../../../document/labels";

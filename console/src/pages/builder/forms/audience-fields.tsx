@@ -1,6 +1,6 @@
 // The builder's condition rows, and its fields for audiences and date entries. `on-demand.ts` loads them.
 import type { ReactNode } from "react";
-import { Link, useRoute } from "../../../address";
+import { Link, useRoute } from "../../../routing";
 import { Customers, useRead } from "../../../api";
 import { useAudienceOptions, useAudiences } from "../../../api/audiences/audience-list";
 import { useCatalogue } from "../../../api/signals/catalogue";
@@ -10,7 +10,7 @@ import { ConditionRows, type RowsProps } from "../../../components/conditions/ro
 import { type Path, type Value, textOf, textsOf, valueAt } from "../../../document";
 import { proposePerDay } from "../../../document/ceilings";
 import type { FieldType } from "../../../document/field-types";
-import { number } from "../../../words/numbers";
+import { number } from "../../../format/numbers";
 import { put, together } from "../edits";
 import { useForm, useValue } from "./context";
 import { Chips, Count, Field, Pick, Text, Zone, checkId } from "./fields";

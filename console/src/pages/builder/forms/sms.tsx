@@ -1,11 +1,11 @@
 // The form of a text message, with a preview.
 import type { ReactNode } from "react";
-import { Link } from "../../../address";
+import { Link } from "../../../routing";
 import type { EndpointOperation } from "../../../api";
 import { type Path, textOf, titleOf } from "../../../document";
 import { withSamples } from "../../../document/samples";
 import { SEND_SMS, smsSize } from "../../../document/sms";
-import { many } from "../../../words/numbers";
+import { many } from "../../../format/numbers";
 import { newAction } from "../gestures";
 import { useForm, useValue } from "./context";
 import { More, Personalised, Pick } from "./fields";

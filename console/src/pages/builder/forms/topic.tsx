@@ -1,5 +1,5 @@
 // The topic of a journey, or of one of its messages.
-import { Link } from "../../../address";
+import { Link } from "../../../routing";
 import { type Path, textOf } from "../../../document";
 import { useForm, useValue } from "./context";
 import { Pick } from "./fields";

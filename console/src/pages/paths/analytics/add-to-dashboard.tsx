@@ -1,6 +1,6 @@
 // Adds a report from Explore to a dashboard.
 import { useState } from "react";
-import { go, type PathsPlace } from "../../../address";
+import { go, type PathsPlace } from "../../../routing";
 import { useDashboards } from "../../../api/analytics/dashboards";
 import { Decision, SelectField, TextField } from "../../../components";
 import { bind } from "../../../components/submit";

@@ -1,13 +1,13 @@
 // Draws a computed card as its type asks, or as a table.
-import { Link } from "../../../address";
+import { Link } from "../../../routing";
 import { CardHeadingKind, CardUnit, type RunDashboardResponse } from "../../../api/analytics/dashboards";
 import { Explanation, Notice, Quiet, termLines } from "../../../components";
 import { colourOf, Legend, type Series } from "../../../components/chart/axes";
 import { Bars } from "../../../components/chart/bars";
 import { Lines } from "../../../components/chart/lines";
-import { many } from "../../../words/numbers";
-import { sentence } from "../../../words/states";
-import { periodName, withDates } from "../../../words/times";
+import { many } from "../../../format/numbers";
+import { sentence } from "../../../format/states";
+import { periodName, withDates } from "../../../format/times";
 import style from "./analytics.module.css";
 import { hasSteps, isProperty, isTime } from "./cards";
 import { CardTable, Change, type Computed, Figure, isTotal, labelOf, linkOf, shareStyle, Terms, Value } from "./cells";

@@ -1,5 +1,5 @@
 // The choices that cards offer, and the rules that keep a card valid while it is edited.
-import { isUnfinished } from "../../../address/conditions";
+import { isUnfinished } from "../../../routing/conditions";
 import type { Card, CardType, Metric, Step, Term, Unit, Where } from "../../../api/analytics/dashboards";
 
 type Options<T extends string = string> = readonly (readonly [value: T, label: string])[];

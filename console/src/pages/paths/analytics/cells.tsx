@@ -1,6 +1,6 @@
 // A card's numbers, each linked to the records that it counted.
 import type { CSSProperties, ReactNode } from "react";
-import { Link, type Route } from "../../../address";
+import { Link, type Route } from "../../../routing";
 import {
   type Card,
   type CardCell,
@@ -11,8 +11,8 @@ import {
   type DashboardFilter,
 } from "../../../api/analytics/dashboards";
 import { type Column, Quiet, Table } from "../../../components";
-import { many, number } from "../../../words/numbers";
-import { hourLabel, periodName, withDates } from "../../../words/times";
+import { many, number } from "../../../format/numbers";
+import { hourLabel, periodName, withDates } from "../../../format/times";
 import style from "./analytics.module.css";
 import { hasMetric } from "./cards";
 import { changeOf, formatIn } from "./formats";

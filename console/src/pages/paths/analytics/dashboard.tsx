@@ -1,6 +1,6 @@
 // A dashboard, with its period, its cards and the controls that edit it.
 import { useEffect, useState } from "react";
-import { go, type WorkspaceRoute } from "../../../address";
+import { go, type WorkspaceRoute } from "../../../routing";
 import { type Card, type Dashboard, definitionOf, mostCards, useDashboards } from "../../../api/analytics/dashboards";
 import {
   Button,

@@ -2,8 +2,8 @@
 import { isSeq, parseDocument } from "yaml";
 import { change } from "../../../api/core/client";
 import { type Card, type Dashboard, Dashboards, refreshDashboards } from "../../../api/analytics/dashboards";
-import { Failed, refusal } from "../../../words/api-error";
-import { myName } from "../../../words/me";
+import { Failed, refusal } from "../../../format/api-error";
+import { myName } from "../../../format/me";
 
 export type Edit =
   /** Sets top-level keys, and removes those that are `undefined`. */

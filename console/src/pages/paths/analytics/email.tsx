@@ -21,9 +21,9 @@ import {
   useWrite,
 } from "../../../components";
 import { bind } from "../../../components/submit";
-import { Failed, refusal } from "../../../words/api-error";
-import { myName } from "../../../words/me";
-import { moment } from "../../../words/times";
+import { Failed, refusal } from "../../../format/api-error";
+import { myName } from "../../../format/me";
+import { moment } from "../../../format/times";
 import style from "./analytics.module.css";
 import { optionsOf } from "./fields";
 import { ZoneField } from "./period";

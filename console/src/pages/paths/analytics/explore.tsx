@@ -1,5 +1,5 @@
 // Explore: any metric of Path Finder's paths, as a table or as lines over time.
-import { pathFigures, type PathsPlace } from "../../../address";
+import { pathFigures, type PathsPlace } from "../../../routing";
 import { Button, Choice, Menu } from "../../../components";
 import shared from "../paths.module.css";
 import type { ViewProps } from "../view";

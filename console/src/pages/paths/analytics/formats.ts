@@ -1,6 +1,6 @@
 // Writes a card's numbers in the user's number format. The server chooses the decimals and unit of each column.
 import { type Card, type CardCell, type CardFormat, CardUnit } from "../../../api/analytics/dashboards";
-import { decimal, fixed, percent } from "../../../words/numbers";
+import { decimal, fixed, percent } from "../../../format/numbers";
 import { short } from "../names";
 import { hasMetric } from "./cards";
 

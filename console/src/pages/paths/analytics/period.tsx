@@ -1,7 +1,7 @@
 // Chooses a period, what it is compared with, and a time zone.
 import type { Compare } from "../../../api/analytics/dashboards";
 import { Picker, type PickerOption, SelectField, TextField } from "../../../components";
-import { dayKey, now } from "../../../words/times";
+import { dayKey, now } from "../../../format/times";
 import { periods } from "./cards";
 
 interface FieldProps {

@@ -2,7 +2,7 @@
 import { lazy, Suspense, useState } from "react";
 import { type Card, useCards } from "../../../api/analytics/dashboards";
 import { Button, Notice, Panel, Shown } from "../../../components";
-import { list } from "../../../words/numbers";
+import { list } from "../../../format/numbers";
 import type { ViewProps } from "../view";
 import style from "./analytics.module.css";
 import { CardView, ZoneNote } from "./card-view";

@@ -1,8 +1,8 @@
 // Converts between cards and the addresses of Path Finder and Records.
-import { conditionOf, conditionsOf, type PathFigure, type PathsPlace, type Route } from "../../../address";
-import { whereOf } from "../../../address/conditions";
+import { conditionOf, conditionsOf, type PathFigure, type PathsPlace, type Route } from "../../../routing";
+import { whereOf } from "../../../routing/conditions";
 import type { Card, CardRecords, Metric } from "../../../api/analytics/dashboards";
-import { dayKey, micros, parseDay } from "../../../words/times";
+import { dayKey, micros, parseDay } from "../../../format/times";
 import { finished, hasEmails, isTime } from "./cards";
 
 export const figureMetrics: Record<PathFigure, Metric> = {

@@ -5,7 +5,7 @@ import type { Card } from "../../../api/analytics/dashboards";
 import { useJourneys } from "../../../api/journeys/journey";
 import { usePathDefinitions } from "../../../api/analytics/paths";
 import { freeId, slug } from "../../../document/ids";
-import { journeyTitle } from "../../../words/states";
+import { journeyTitle } from "../../../format/states";
 import { hasEmails, isProperty } from "./cards";
 
 export interface Property {

@@ -1,5 +1,5 @@
 // The reports and funnels that were saved as views, side by side.
-import { go, Link, type WorkspaceRoute } from "../../../address";
+import { go, Link, type WorkspaceRoute } from "../../../routing";
 import { usePathReports } from "../../../api/analytics/paths";
 import { buttonClass, Empty, Page, Panel, Shown } from "../../../components";
 import { rank } from "../choose";

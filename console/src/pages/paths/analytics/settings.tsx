@@ -1,7 +1,7 @@
 // The dialogs that create a dashboard, change its settings and delete it.
 import { useState } from "react";
-import { go } from "../../../address";
-import { isUnfinished } from "../../../address/conditions";
+import { go } from "../../../routing";
+import { isUnfinished } from "../../../routing/conditions";
 import { change } from "../../../api/core/client";
 import {
   type Compare,
@@ -15,7 +15,7 @@ import {
 import { Button, Decision, ErrorBox, SelectField, TextField, useWrite } from "../../../components";
 import { bind } from "../../../components/submit";
 import { freeId, slug } from "../../../document/ids";
-import { myName } from "../../../words/me";
+import { myName } from "../../../format/me";
 import style from "./analytics.module.css";
 import { save } from "./edits";
 import { emailDashboard } from "./email-dashboard";

@@ -1,5 +1,5 @@
 // The pages of Analytics: each dashboard, the saved reports, and Explore.
-import { Link, type PathsPlace, type Route, type WorkspaceRoute } from "../../../address";
+import { Link, type PathsPlace, type Route, type WorkspaceRoute } from "../../../routing";
 import { useDashboards } from "../../../api/analytics/dashboards";
 import { placeOf, useViewList } from "../../../api/workspaces/views";
 import style from "./analytics.module.css";

@@ -1,5 +1,5 @@
 // Edits conditions on properties: a list of values, a text or a range for each.
-import { isOperators } from "../../../address/conditions";
+import { isOperators } from "../../../routing/conditions";
 import { type Card, type Operators, useCards, type Wanted, type Where } from "../../../api/analytics/dashboards";
 import { Chip, IconButton, SelectField, TextField } from "../../../components";
 import style from "./analytics.module.css";

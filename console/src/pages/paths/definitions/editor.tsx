@@ -1,6 +1,6 @@
 // The editor of a path definition, as a form or as YAML, with a preview beside it.
 import { useId, useMemo, useState } from "react";
-import { Link, useCan, type WorkspaceRoute } from "../../../address";
+import { Link, useCan, type WorkspaceRoute } from "../../../routing";
 import { call, change, refreshAll, useAnswer } from "../../../api";
 import { Paths } from "../../../api/generated/sojourn/v1/paths_pb";
 import { usePathDefinitions } from "../../../api/analytics/paths";
@@ -17,7 +17,7 @@ import {
   useWho,
 } from "../../../components";
 import { Editor } from "../../../components/editor";
-import { Failed, refusal } from "../../../words/api-error";
+import { Failed, refusal } from "../../../format/api-error";
 import style from "./definitions.module.css";
 import { DefinitionForm } from "./form";
 import * as model from "./model";

@@ -1,7 +1,7 @@
 // The path definitions of a workspace, including those that are only drafts.
 import { useState } from "react";
-import { go, Link, useCan, type WorkspaceRoute } from "../../../address";
-import { recordsOf } from "../../../address/records";
+import { go, Link, useCan, type WorkspaceRoute } from "../../../routing";
+import { recordsOf } from "../../../routing/records";
 import { change, refreshAll, useRead } from "../../../api";
 import {
   DefinitionChange,
@@ -31,8 +31,8 @@ import {
   useWho,
 } from "../../../components";
 import { slug } from "../../../document/ids";
-import { Failed, refusal } from "../../../words/api-error";
-import { many } from "../../../words/numbers";
+import { Failed, refusal } from "../../../format/api-error";
+import { many } from "../../../format/numbers";
 import { pathsOf } from "../names";
 import style from "./definitions.module.css";
 

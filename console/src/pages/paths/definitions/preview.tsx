@@ -3,7 +3,7 @@ import { useEffect, useState } from "react";
 import type { Reports, Variant } from "../../../api/path-reports";
 import { usePathReports } from "../../../api/analytics/paths";
 import { type Column, Empty, Notice, Panel, Quiet, Shown, Table } from "../../../components";
-import { many, number } from "../../../words/numbers";
+import { many, number } from "../../../format/numbers";
 import { namesOf, pathsOf, portion } from "../names";
 import { Step, Steps } from "../steps";
 import style from "./definitions.module.css";

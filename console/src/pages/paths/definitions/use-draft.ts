@@ -2,8 +2,8 @@
 import { useEffect, useState, useSyncExternalStore } from "react";
 import { change } from "../../../api/core/client";
 import { type DefinitionDraft, Paths } from "../../../api/generated/sojourn/v1/paths_pb";
-import { type ApiError, Failed } from "../../../words/api-error";
-import { myName } from "../../../words/me";
+import { type ApiError, Failed } from "../../../format/api-error";
+import { myName } from "../../../format/me";
 
 const pause = 800;
 

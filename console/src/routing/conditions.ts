@@ -1,5 +1,5 @@
 // Whose paths are shown: the conditions of docs/paths.md, as they are in an address and in a question to the server.
-import { parseDay } from "../words/times";
+import { parseDay } from "../format/times";
 
 /** Names of activities, or one of them. */
 type Names = string | readonly string[];
