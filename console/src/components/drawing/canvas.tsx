@@ -1,71 +1,28 @@
 import { ReactFlow, ReactFlowProvider, ViewportPortal, useReactFlow, useViewportStore } from "@xyflow/react";
 import "@xyflow/react/dist/base.css";
-import {
-  type KeyboardEvent,
-  type ReactNode,
-  useCallback,
-  useEffect,
-  useEffectEvent,
-  useId,
-  useMemo,
-  useRef,
-  useState,
-} from "react";
+import { type KeyboardEvent, type ReactNode, useEffect, useEffectEvent, useId, useMemo, useRef, useState } from "react";
 import type { Stage } from "../../document";
-import { took } from "./figures";
 import { number } from "../../format/numbers";
 import { Icon } from "../icon";
 import { Waiting } from "../text";
 import { Arrows } from "./arrows";
-import { Acts, type CardNode, CardView } from "./card";
+import { Acts, CardView } from "./card";
 import style from "./drawing.module.css";
-import { type Card, END_HEIGHT, type Graph, ROW, WIDTH, bareCard, graphOf } from "./graph";
+import { ROW, WIDTH, graphOf } from "./graph";
 import { type Layout, MARGIN, type Pane } from "./layout";
 import { Minimap } from "./map";
 import { into, OneStop, usePane, useScrollThrough, type Zoom, ZoomButtons } from "./pane";
 import type { Chosen, DrawingProps, Figures } from "./types";
+import { countsOf, useCardHandlers, useCards } from "./use-cards";
 import { useLayout } from "./use-layout";
+import { first, whole } from "./viewport";
 import { step } from "./walk";
 import { actionWords, triggers } from "./words";
 
-/** For the buttons in the corner. */
-const BELOW = 44;
 /** Below this zoom, cards show only their titles, and below `FAR` only their numbers. */
 const READABLE = 0.6;
 const FAR = 0.3;
 const types = { card: CardView };
-const none: never[] = [];
-
-/** How many took each way, by its number. */
-function countsOf(stage: Stage, figures: Figures | undefined): Map<number, number> {
-  return new Map(
-    stage.ways.flatMap((way) => {
-      const count = took(stage, way, figures);
-      return count === undefined ? [] : [[way.number, count]];
-    }),
-  );
-}
-
-/** All that is drawn in a pane, as large as it can be read. */
-function whole(layout: Layout, pane: Pane) {
-  const [width, height] = [pane.width - 2 * MARGIN, pane.height - MARGIN - BELOW];
-  const zoom = Math.min(1, width / layout.width, height / layout.height);
-  const space = height - layout.height * zoom;
-  return { x: MARGIN + (width - layout.width * zoom) / 2, y: MARGIN + Math.min(28, space / 2), zoom };
-}
-
-/** The initial view is at full size, so that it can be read, and includes the given card or else the first. */
-function first(graph: Graph, layout: Layout, pane: Pane, chosen: string | undefined) {
-  const card = graph.cards.find(({ stage }) => stage.name === chosen) ?? graph.cards[0];
-  const at = layout.cards.get(card?.stage.name ?? "") ?? { x: 0, y: 0 };
-  const x = Math.max(MARGIN, (pane.width - layout.width) / 2);
-  const y = MARGIN + Math.max(0, (pane.height - MARGIN - BELOW - layout.height) / (layout.vertical ? 8 : 3));
-  return {
-    x: Math.round(x + into(x + at.x, WIDTH, pane.width, MARGIN)),
-    y: Math.round(y + into(y + at.y, card?.height ?? 0, pane.height, MARGIN)),
-    zoom: 1,
-  };
-}
 
 function Level({ children }: { children: ReactNode }) {
   const level = useViewportStore(({ transform: [, , zoom] }) =>
@@ -81,20 +38,8 @@ function Level({ children }: { children: ReactNode }) {
 
 type CanvasProps = DrawingProps & { choose: (chosen: Chosen | undefined) => void };
 
-function Inner({
-  journey,
-  show = "customers",
-  figures,
-  counted = false,
-  selected,
-  choose,
-  onOpen,
-  href,
-  route,
-  marks = none,
-  edits,
-  old,
-}: CanvasProps) {
+function Inner(props: CanvasProps) {
+  const { journey, show, figures, counted = false, selected, choose, onOpen, route, edits, old } = props;
   const flow = useReactFlow();
   const frame = useRef<HTMLDivElement>(null);
   const tree = useRef<HTMLDivElement>(null);
@@ -119,81 +64,8 @@ function Inner({
     if (!moved.current && layout && pane) void flow.setViewport(initialView(layout, pane));
   }, [flow, layout, pane]);
 
-  const heats = useMemo(() => {
-    const values = new Map<string, number>();
-    for (const [name, f] of figures?.stages ?? []) {
-      const value = show === "time" ? f.median : show === "customers" ? f.here : undefined;
-      if (value !== undefined && journey.stages.some((s) => s.name === name && s.end === undefined))
-        values.set(name, value);
-    }
-    const most = Math.max(0, ...values.values());
-    return new Map([...values].map(([name, value]) => [name, most === 0 ? 0 : Math.sqrt(value / most)]));
-  }, [figures, show, journey]);
-
-  const cardNode = useCallback(
-    (card: Card, at: { x: number; y: number }): CardNode => {
-      const { name } = card.stage;
-      const own = figures?.stages.get(name);
-      return {
-        id: name,
-        type: "card",
-        position: at,
-        width: WIDTH,
-        height: card.height,
-        // Without this, React Flow forgets the handles whenever a card's data changes, and a drag in progress misses them.
-        measured: { width: WIDTH, height: card.height },
-        data: {
-          card,
-          figures: own,
-          fresh: figures !== undefined && own === undefined,
-          role:
-            name === journey.stages[0]?.name ? "First stage" : graph.starts.includes(name) ? "Entry stage" : "Stage",
-          messages: card.actions.map((action) => figures?.messages?.(name, action)),
-          counts: countsOf(card.stage, figures),
-          heat: heats.get(name) ?? 0,
-          show,
-          marks: marks.filter((m) => m.stage === name),
-          chosen: false,
-          href: own && href?.(name),
-          ...(route?.stages.includes(name) && {
-            taken: route.ways.flatMap(({ stage, way }) => (stage === name && way) || []),
-            visitor: route.stages.at(-1) === name ? route.badge : undefined,
-          }),
-        },
-      };
-    },
-    [figures, graph, heats, href, journey, marks, route, show],
-  );
-
-  // an end that has no card is drawn while it is chosen, in the corner of what is seen
-  const guest = useMemo(() => {
-    const stage = graph.ends.find((e) => !e.card && e.stage.name === selected?.stage)?.stage;
-    if (!stage || !layout || !pane) return undefined;
-    const card = bareCard(stage);
-    const { x, y, zoom } = flow.viewportInitialized ? flow.getViewport() : whole(layout, pane);
-    const corner = { x: (pane.width - 16 - x) / zoom - WIDTH, y: (pane.height - 32 - y) / zoom - END_HEIGHT };
-    return { card, at: corner };
-  }, [graph, layout, selected?.stage, flow, pane]);
-
-  const cards = useMemo(() => {
-    if (!layout) return [];
-    return graph.cards.flatMap((card) => {
-      const at = layout.cards.get(card.stage.name);
-      return at ? [cardNode(card, at)] : [];
-    });
-  }, [graph, layout, cardNode]);
-  const boxes = useMemo(
-    () => cards.map(({ position, height = 0 }) => ({ ...position, width: WIDTH, height })),
-    [cards],
-  );
-  // only the card that is chosen is drawn again
-  const nodes = useMemo(
-    () =>
-      (guest ? [...cards, cardNode(guest.card, guest.at)] : cards).map((node) =>
-        node.id === selected?.stage ? { ...node, data: { ...node.data, chosen: true, way: selected.way } } : node,
-      ),
-    [cards, guest, cardNode, selected],
-  );
+  const { nodes, boxes, guest } = useCards(props, graph, layout, pane);
+  const acts = useCardHandlers(choose, props);
 
   const widths = useMemo(() => {
     if (show !== "flow" || !figures) return undefined;
@@ -204,19 +76,6 @@ function Inner({
     const most = Math.max(1, ...counts.map(([, count]) => count));
     return new Map(counts.map(([arrow, count]) => [arrow, 1 + (8 * count) / most]));
   }, [show, figures, graph, journey]);
-
-  // the cards keep these while the page around them changes
-  const newest = useRef({ choose, onOpen });
-  useEffect(() => {
-    newest.current = { choose, onOpen };
-  });
-  const chooseCard = useCallback((chosen: Chosen) => newest.current.choose(chosen), []);
-  const openCard = useCallback((chosen: Chosen) => newest.current.onOpen?.(chosen), []);
-  const revealPath = edits?.reveal;
-  const acts = useMemo(
-    () => ({ choose: chooseCard, open: openCard, reveal: revealPath, edits: editable }),
-    [chooseCard, openCard, revealPath, editable],
-  );
 
   /** Moves the view as little as it takes to see a card. */
   const reveal = (name: string) => {
