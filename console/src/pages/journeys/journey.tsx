@@ -1,26 +1,12 @@
 // A published journey, with the metrics of its stages.
 import { lazy, Suspense, useCallback, useMemo, useState } from "react";
-import { go, Link, type WorkspaceRoute, type Show, write } from "../../routing";
+import { go, Link, write } from "../../routing";
 import { journeyFrom } from "../../document/model";
-import {
-  Button,
-  buttonClass,
-  Choice,
-  Empty,
-  ErrorBox,
-  Explanation,
-  Menu,
-  Page,
-  Panel,
-  Picker,
-  Shown,
-} from "../../components";
+import { Button, buttonClass, Empty, ErrorBox, Menu, Page, Panel, Shown } from "../../components";
 import { type Chosen, Drawing, figuresOf, FullHeight } from "../../components/drawing";
 import { Notice } from "../../components/notice";
-import { many, number } from "../../format/numbers";
 import { titleOf } from "../../format/states";
-import { date } from "../../format/times";
-import { convertedOf, ratedOf, Journeys, JourneyState, useRead } from "../../api";
+import { Journeys, JourneyState, useRead } from "../../api";
 import { useCan } from "../../api/access/can";
 import { useMessagePeriod } from "../../api/analytics/daily";
 import { useSession } from "../../api/access/session";
@@ -28,6 +14,7 @@ import { useTitledJourney } from "../../api/signals/signal-titles";
 import { useWorkspaces } from "../../api/workspaces/workspaces";
 import style from "./journeys.module.css";
 import { StateTag } from "./state-tag";
+import { type JourneyPlace, Toolbar } from "./toolbar";
 
 const StagePanel = lazy(() => import("./stage-panel"));
 const CopyToWorkspace = lazy(() => import("./copy-to-workspace"));
@@ -39,14 +26,6 @@ const DeleteJourney = lazy(async () => ({ default: (await import("./state")).Del
 const DuplicateJourney = lazy(async () => ({ default: (await import("./copies")).DuplicateJourney }));
 const RestoreVersion = lazy(async () => ({ default: (await import("./copies")).RestoreVersion }));
 
-const showWords: (readonly [Show, string])[] = [
-  ["customers", "Customers"],
-  ["time", "Time"],
-  ["flow", "Flow"],
-];
-
-type JourneyPlace = Extract<WorkspaceRoute, { page: "journey" }>;
-
 export default function JourneyPage({ place }: { place: JourneyPlace }) {
   const { workspace, name, version, show = "customers", at } = place;
   const as = place.as ?? (globalThis.matchMedia?.("(max-width: 640px)").matches ? "table" : "drawing");
@@ -57,11 +36,8 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
     { workspace, journey: name, version, inside: true, partial: true },
     { every: 10_000 },
   );
-  const [seesReports, seesRecords, seesPaths] = [
-    useCan("reports.read"),
-    useCan("executions.read"),
-    useCan("paths.read"),
-  ];
+  const seesReports = useCan("reports.read");
+  const seesRecords = useCan("executions.read");
   const [dialog, setDialog] = useState<"state" | "delete" | "duplicate" | "copy" | "restore">();
   const close = () => setDialog(undefined);
   const { can } = useSession();
@@ -108,7 +84,6 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
       </Page>
     );
   }
-  const [newest, before] = (info?.versions ?? []).map((one) => one.version).toSorted((a, b) => b - a);
   return (
     <Page
       title={title}
@@ -170,66 +145,7 @@ export default function JourneyPage({ place }: { place: JourneyPlace }) {
           journey, then migrate the customers who are in it.
         </Notice>
       )}
-      <div className={style.bar}>
-        {seesReports && (
-          <Choice
-            label="Metric"
-            value={show}
-            options={showWords}
-            choose={(next) => go({ ...place, show: next === "customers" ? undefined : next }, true)}
-          />
-        )}
-        <Choice
-          label="View"
-          value={as}
-          options={[
-            ["drawing", "Canvas"],
-            ["table", "Table"],
-          ]}
-          choose={(next) => go({ ...place, as: next }, true)}
-        />
-        {info && info.versions.length > 1 && (
-          <Picker
-            label="Version"
-            value={String(version ?? 0)}
-            options={[
-              { value: "0", label: "All customers, live version" },
-              ...info.versions.toReversed().map((one) => ({
-                value: String(one.version),
-                label: `Version ${one.version}, ${date(one.publishedAt)}${one.actor && `, ${one.actor}`}${one.note && `: ${one.note}`}`,
-              })),
-            ]}
-            choose={(next) => go({ ...place, version: Number(next) || undefined }, true)}
-          />
-        )}
-        {report.data && (
-          <span>
-            {number(report.data.started)} entered · {number(report.data.active)} in progress
-            {version !== undefined && report.data.migratedIn > 0n && ` · ${number(report.data.migratedIn)} migrated in`}
-            {version !== undefined &&
-              report.data.migratedOut > 0n &&
-              ` · ${number(report.data.migratedOut)} migrated out`}
-            {ratedOf(report.data) > 0n && ` · converted ${convertedOf(report.data)}`}
-            {report.data.missingShards.length > 0 &&
-              ` · excludes ${many(report.data.missingShards.length, "unavailable shard")}`}{" "}
-            <Explanation />
-          </span>
-        )}
-        {seesPaths && <Link to={{ page: "paths", stages: name, view: "figures" }}>Analytics</Link>}
-        {seesPaths && newest !== undefined && before !== undefined && (
-          <Link
-            to={{
-              page: "paths",
-              stages: name,
-              view: "compare",
-              group: [JSON.stringify({ version: newest })],
-              with: [JSON.stringify({ version: before })],
-            }}
-          >
-            Compare versions
-          </Link>
-        )}
-      </div>
+      <Toolbar place={place} show={show} as={as} info={info} report={report.data} />
       {seesReports && report.error && !report.data && (
         <ErrorBox
           error={{
