@@ -1,5 +1,5 @@
 // The builder's layout: palette, canvas or code, and side panel. All of them are views of one text.
-import { Suspense, lazy, useMemo, useRef, useState } from "react";
+import { Suspense, lazy, useRef, useState } from "react";
 import { go } from "../../routing";
 import { at as placeIn, read } from "../../document";
 import { Editor, type EditorHandle } from "../../components/editor";
@@ -14,15 +14,13 @@ import { Palette } from "./palette";
 import { Saved } from "./saved";
 import { usePageShortcuts } from "./shortcuts";
 import { Toolbar } from "./toolbar";
-import { withTrial } from "./trial";
-import { useTried } from "./tried";
-import { routeOf } from "./try-route";
 import { useAct } from "./use-act";
 import { useDraft } from "./use-draft";
 import { useKnown, useTakenIds } from "./use-known";
 import { useProblems } from "./use-problems";
 import { usePublication } from "./use-publication";
 import { type BuilderPlace, updatePlace, useSelection } from "./use-selection";
+import { useTestPanel } from "./use-test-panel";
 import { useView } from "./use-view";
 
 const notices = () => import("./notices");
@@ -43,6 +41,14 @@ interface WorkbenchProps {
   reload: (name: string | undefined) => void;
 }
 
+/** Keeps an open side panel on the stage or transition under the cursor. */
+function followCursor(text: string, offset: number, selection: ReturnType<typeof useSelection>) {
+  const now = read(text);
+  if (!("journey" in now) || !selection.panelOpen) return;
+  const here = placeIn(now.journey, offset);
+  selection.select(here && { stage: here.stage.name, way: here.way?.number });
+}
+
 export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const { workspace, name } = place;
   const editor = useRef<EditorHandle>(null);
@@ -54,7 +60,6 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
   const { source, work, setTests, autosave, isNew, isChanged, publishedStages } = useDraft(workspace, session, opened);
   const { value } = source;
   const journey = useTitledJourney(workspace, source.journey);
-  const { text, tests } = work;
   const { base } = autosave;
   const live = useRead(
     Journeys.method.get,
@@ -82,15 +87,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
     help: () => setDialog("shortcuts"),
   });
 
-  // Without any tests, the test panel starts with a customer who is saved from the first step on.
-  const testing = place.try !== undefined;
-  const [testStart, setTestStart] = useState(() => new Date());
-  const trials = testing && tests.trim() === "" ? withTrial("", value, testStart) : tests;
-  const tried = useTried(workspace, text, trials);
-  const results = tried?.response?.tests;
-  const shownTest =
-    place.try === undefined ? undefined : results?.[Math.min(Math.max(place.try, 1), results.length) - 1];
-  const route = useMemo(() => journey && routeOf(shownTest, journey), [shownTest, journey]);
+  const { testing, toggleTesting, trials, tried, route } = useTestPanel(place, work, value, journey);
 
   const form: Omit<Form, "journey"> = {
     value,
@@ -130,10 +127,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
         }}
         tried={tried}
         testing={testing}
-        toggleTesting={() => {
-          setTestStart(new Date());
-          updatePlace({ try: testing ? undefined : 1 });
-        }}
+        toggleTesting={toggleTesting}
         publish={
           journey && !source.unreadable && problems.errors === 0 && isChanged ? () => setDialog("publish") : undefined
         }
@@ -201,12 +195,7 @@ export function Workbench({ place, session, opened, reload }: WorkbenchProps) {
               label="Code of the journey"
               remarks={problems.list}
               onText={source.onText}
-              onCursor={(offset) => {
-                const now = read(editor.current?.text() ?? "");
-                if (!("journey" in now) || !selection.panelOpen) return;
-                const here = placeIn(now.journey, offset);
-                select(here && { stage: here.stage.name, way: here.way?.number });
-              }}
+              onCursor={(offset) => followCursor(editor.current?.text() ?? "", offset, selection)}
               complete={async (now, offset) => (await import("../../document/complete")).complete(now, offset, known)}
             />
           </div>

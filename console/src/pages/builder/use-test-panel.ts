@@ -1,0 +1,25 @@
+// Runs a draft's tests, and traces the one that the test panel shows.
+import { useMemo, useState } from "react";
+import type { Journey, Value } from "../../document";
+import type { Work } from "./drafts";
+import { withTrial } from "./trial";
+import { useTried } from "./tried";
+import { routeOf } from "./try-route";
+import { type BuilderPlace, updatePlace } from "./use-selection";
+
+export function useTestPanel(place: BuilderPlace, { text, tests }: Work, value: Value, journey: Journey | undefined) {
+  // Without any tests, the test panel starts with a customer who is saved from the first step on.
+  const testing = place.try !== undefined;
+  const [testStart, setTestStart] = useState(() => new Date());
+  const trials = testing && tests.trim() === "" ? withTrial("", value, testStart) : tests;
+  const tried = useTried(place.workspace, text, trials);
+  const results = tried?.response?.tests;
+  const shownTest =
+    place.try === undefined ? undefined : results?.[Math.min(Math.max(place.try, 1), results.length) - 1];
+  const route = useMemo(() => journey && routeOf(shownTest, journey), [shownTest, journey]);
+  const toggleTesting = () => {
+    setTestStart(new Date());
+    updatePlace({ try: testing ? undefined : 1 });
+  };
+  return { testing, toggleTesting, trials, tried, route };
+}
