@@ -1,25 +1,11 @@
 // Executions by a filter, sorted, and what can be done with several of them.
 import { useCallback, useMemo, useState } from "react";
-import {
-  type Filter,
-  filterKeys,
-  type FilterKey,
-  go,
-  Link,
-  type Order,
-  type WorkspaceRoute,
-  withoutValue,
-  withValue,
-} from "../../routing";
+import { type Filter, filterKeys, go, Link, type Order } from "../../routing";
 import {
   AsCommand,
   Button,
   buttonClass,
-  Chip,
-  type Column,
-  Empty,
   Explanation,
-  Menu,
   Page,
   Panel,
   Picker,
@@ -28,33 +14,19 @@ import {
   Shown,
   Table,
   Tag,
-  Time,
 } from "../../components";
 import { ExportLink, RecordTabs } from "../../components/record-tabs";
 import { many, number } from "../../format/numbers";
 import { quoted } from "../../format/shell";
-import { journeyTitle, titleOf } from "../../format/states";
-import { at as atTime, exact, since } from "../../format/times";
-import {
-  dueOf,
-  type Execution,
-  isInside,
-  Journeys,
-  listExecutions,
-  statusLabel,
-  statusWords,
-  useAnswer,
-  useCount,
-  useRead,
-} from "../../api";
-import { useAudienceOptions } from "../../api/audiences/audience-list";
+import { type Execution, isInside, listExecutions, useAnswer, useCount } from "../../api";
 import { useJourneys } from "../../api/journeys/journey";
 import { BulkDialog } from "./bulk";
-import { ByHand, customerText, type Deed, deedNeeds, deedWords } from "./byhand";
+import { ByHand, type Deed, deedNeeds, deedWords } from "./byhand";
 import style from "./executions.module.css";
-import { periodFlags, PeriodForm, periodLabel } from "./periods";
+import { type ExecutionsPlace, Filters, flagKeys, Nothing, type Part, useOffers } from "./filters";
+import { periodFlags } from "./periods";
 import { savedExecutions } from "./saved";
-import { Flags, StatusTag } from "./whyview";
+import { recordColumns } from "./columns";
 
 /** How many are fetched: more when the end of those before comes into sight. */
 const steps = [200, 1_000, 3_000, 10_000] as const;
@@ -65,240 +37,6 @@ const orderWords: Record<Order, [oldest: string, newest: string]> = {
   ended: ["Exited earliest", "Exited most recently"],
   due: ["Earliest deadline", "Latest deadline"],
 };
-
-const filterTitles: Partial<Record<FilterKey, string>> = {
-  visited: "Earlier stage",
-  entered: "Time in stage",
-  ended: "Exited",
-  due: "Deadline",
-};
-
-const flagKeys: readonly FilterKey[] = ["incident", "overdue", "stalled"];
-
-/** Keys that the form offers, with the values that make sense. */
-function useOffers(workspace: string, filter: Filter) {
-  const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys;
-  const name = filter.journey?.length === 1 ? filter.journey[0] : undefined;
-  const versions = useMemo(() => {
-    const found = journeys?.find((journey) => journey.name === name);
-    return found ? [{ name: found.name, version: found.liveVersion }] : [];
-  }, [journeys, name]);
-  const textOf = useJourneys(workspace, versions);
-  const stages = (versions[0] && textOf(versions[0])?.stages) ?? [];
-  const outcomes = [...new Set(stages.flatMap((stage) => stage.end ?? []))];
-  const applications = [...new Set(stages.flatMap((stage) => stage.application ?? []))];
-  const audiences = useAudienceOptions(workspace);
-  const offers: [FilterKey, (readonly [string, string])[]][] = [
-    ["journey", (journeys ?? []).map((journey) => [journey.name, journeyTitle(journey)])],
-    ["stage", stages.map((stage) => [stage.name, stage.title])],
-    ["application", applications.map((application) => [application, application])],
-    ["visited", stages.map((stage) => [stage.name, `has been in ${stage.title}`])],
-    ["status", Object.keys(statusWords).map((word) => [word, titleOf(statusLabel(word))])],
-    ["outcome", outcomes.map((outcome) => [outcome, titleOf(outcome)])],
-    ["audience", audiences],
-    ["incident", [["yes", "with an incident"]]],
-    ["overdue", [["yes", "overdue"]]],
-    ["stalled", [["yes", "stalled"]]],
-    [
-      "started",
-      [
-        ["today", "started today"],
-        ["7d", "started in the last 7 days"],
-        ["30d", "started in the last 30 days"],
-      ],
-    ],
-    [
-      "entered",
-      [
-        ["1d", "in stage for under a day"],
-        ["7d", "in stage for under a week"],
-      ],
-    ],
-    [
-      "ended",
-      [
-        ["today", "exited today"],
-        ["7d", "exited in the last 7 days"],
-        ["30d", "exited in the last 30 days"],
-      ],
-    ],
-    [
-      "due",
-      [
-        ["1d", "due within a day"],
-        ["7d", "due within a week"],
-      ],
-    ],
-  ];
-  const titles = new Map(
-    offers.flatMap(([key, values]) => values.map(([value, words]) => [`${key} ${value}`, words] as const)),
-  );
-  return {
-    offers: offers.filter(([, values]) => values.length > 0),
-    titleFor: (key: FilterKey, value: string) => {
-      const [from, to] = value.split(":").map((stage) => titles.get(`stage ${stage}`) ?? stage);
-      return key === "moved" && to
-        ? `${from} to ${to}`
-        : (titles.get(`${key} ${value}`) ?? periodLabel(key, value) ?? value);
-    },
-  };
-}
-
-/** An expression as in a journey. */
-function Condition({ add, close }: { add: (text: string) => void; close: () => void }) {
-  const [text, setText] = useState("");
-  return (
-    <form
-      className={style.condition}
-      onSubmit={(event) => {
-        event.preventDefault();
-        if (text.trim() !== "") add(text.trim());
-      }}
-    >
-      <input
-        // it was asked for
-        // oxlint-disable-next-line jsx-a11y/no-autofocus
-        autoFocus
-        aria-label="Condition"
-        placeholder={'vars.amount > 1000 && customer.country == "NL"'}
-        autoComplete="off"
-        spellCheck={false}
-        value={text}
-        onChange={(event) => setText(event.target.value)}
-        onKeyDown={(event) => event.key === "Escape" && close()}
-      />
-      <Button small type="submit" disabled={text.trim() === ""}>
-        Add condition
-      </Button>
-    </form>
-  );
-}
-
-interface Part {
-  key: FilterKey;
-  value: string;
-  words: string;
-}
-
-type ExecutionsPlace = Extract<WorkspaceRoute, { page: "executions" }>;
-
-function Filters({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]; show: (filter: Filter) => void }) {
-  const { filter, workspace, rest = [] } = place;
-  const { offers } = useOffers(workspace, filter);
-  const [writing, setWriting] = useState<"where" | "period">();
-  const close = () => setWriting(undefined);
-  const add = (key: FilterKey, value: string) => {
-    close();
-    show(withValue(filter, key, value));
-  };
-  return (
-    <div className={style.filters}>
-      {chips.map(({ key, value, words }) => (
-        <Chip key={`${key} ${value}`} description={words} remove={() => show(withoutValue(filter, key, value))}>
-          {!flagKeys.includes(key) && <i>{key}: </i>}
-          {words}
-        </Chip>
-      ))}
-      {rest.map(([key, value]) => (
-        <Chip key={`${key} ${value}`}>
-          <i>
-            {key}: {value} (unknown filter, ignored)
-          </i>
-        </Chip>
-      ))}
-      <Menu
-        label="Add a filter"
-        icon="plus"
-        small
-        items={[
-          { label: "Period…", run: () => setWriting("period") },
-          { label: "Condition…", run: () => setWriting("where") },
-          ...offers.flatMap(([key, values]) =>
-            values.map(([value, label]) => ({
-              label,
-              group: filterTitles[key] ?? titleOf(key),
-              run: () => add(key, value),
-            })),
-          ),
-        ]}
-      >
-        Filter
-      </Menu>
-      {writing === "where" && <Condition close={close} add={(text) => add("where", text)} />}
-      {writing === "period" && <PeriodForm close={close} add={add} />}
-    </div>
-  );
-}
-
-/** What the removal of one part of the filter would bring. */
-function Without({
-  workspace,
-  filter,
-  chip,
-  show,
-}: {
-  workspace: string;
-  filter: Filter;
-  chip: Part;
-  show: () => void;
-}) {
-  const { data } = useCount(workspace, withoutValue(filter, chip.key, chip.value));
-  return (
-    <li>
-      <Button small onClick={show}>
-        Remove filter: {chip.words}
-      </Button>
-      {data && <span>{many(data.count, "record")}</span>}
-    </li>
-  );
-}
-
-function Nothing({ place, chips, show }: { place: ExecutionsPlace; chips: Part[]; show: (filter: Filter) => void }) {
-  const { workspace, filter } = place;
-  const all = useCount(workspace, {}, { when: chips.length > 0 }).data;
-  if (chips.length === 0) {
-    return (
-      <Empty
-        icon="executions"
-        title="No records yet"
-        action={
-          <Link to={{ page: "signals" }} className={buttonClass({ look: "primary" })}>
-            Add a test customer
-          </Link>
-        }
-      >
-        A record is created when a signal matches a journey’s entry trigger.
-      </Empty>
-    );
-  }
-  return (
-    <Empty
-      title={all ? `0 of ${many(all.count, "record")}` : "No matching records"}
-      action={
-        <ul className={style.without}>
-          {chips.map((chip) => (
-            <Without
-              key={`${chip.key} ${chip.value}`}
-              workspace={workspace}
-              filter={filter}
-              chip={chip}
-              show={() => show(withoutValue(filter, chip.key, chip.value))}
-            />
-          ))}
-          {chips.length > 1 && (
-            <li>
-              <Button small look="quiet" onClick={() => show({})}>
-                Clear all filters
-              </Button>
-            </li>
-          )}
-        </ul>
-      }
-    >
-      No records match all of these filters.
-    </Empty>
-  );
-}
 
 function command({ filter, order, newest }: ExecutionsPlace): string {
   const known = [
@@ -360,86 +98,6 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
   const oneVersion = new Set(inside.map(({ journey, version }) => `${journey} ${version}`)).size === 1;
   const [first] = inside;
 
-  const columns: Column<Execution>[] = [
-    {
-      key: "tick",
-      title: "Select",
-      silent: true,
-      render: (row) => (
-        <input
-          type="checkbox"
-          aria-label={`Select ${customerText(row)}`}
-          checked={ticked.has(row.id)}
-          onChange={() => {
-            const next = new Set(ticked);
-            if (!next.delete(row.id)) next.add(row.id);
-            setTicked(next);
-          }}
-        />
-      ),
-    },
-    {
-      key: "customer",
-      title: "Customer",
-      main: true,
-      render: (row) => <Link to={{ page: "execution", id: row.id }}>{customerText(row)}</Link>,
-    },
-    {
-      key: "journey",
-      title: "Journey",
-      render: (row) => (
-        <span>
-          {textOf({ name: row.journey, version: row.version })?.title ?? titleOf(row.journey)}{" "}
-          <Quiet>v{row.version}</Quiet>
-        </span>
-      ),
-    },
-    {
-      key: "stage",
-      title: "Stage",
-      render: (row) =>
-        textOf({ name: row.journey, version: row.version })?.stages.find((stage) => stage.name === row.stage)?.title ??
-        titleOf(row.stage),
-    },
-    { key: "started", title: "Started", render: (row) => <Time at={row.startedOccurred} /> },
-    {
-      key: "here",
-      title: "Time in stage",
-      render: (row) =>
-        isInside(row) ? (
-          <span title={exact(row.enteredOccurred)}>{since(row.enteredOccurred)}</span>
-        ) : (
-          <Quiet>
-            {row.endedAt !== undefined && (
-              <>
-                exited <Time at={row.endedOccurred ?? row.endedAt} />
-              </>
-            )}
-          </Quiet>
-        ),
-    },
-    {
-      key: "due",
-      title: "Deadline",
-      render: (row) => {
-        const due = dueOf(row);
-        return due === undefined || !isInside(row) ? null : (
-          <span title={exact(due)}>{atTime(due).replace(/^on /, "")}</span>
-        );
-      },
-    },
-    {
-      key: "status",
-      title: "Status",
-      render: (row) => (
-        <span className={style.tags}>
-          <StatusTag execution={row} />
-          <Flags execution={row} />
-        </span>
-      ),
-    },
-  ];
-
   return (
     <Page
       title="Records"
@@ -494,7 +152,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
               <>
                 <Table
                   caption="Records"
-                  columns={columns}
+                  columns={recordColumns(textOf, ticked, setTicked)}
                   rows={rows}
                   keyOf={(row) => row.id}
                   chosen={(row) => ticked.has(row.id)}
