@@ -38,7 +38,7 @@ pub async fn serve(uri: Uri, headers: HeaderMap) -> Response {
     }
 }
 
-/// Whether a path may be a console route, as in `console/src/address/route.ts`.
+/// Whether a path may be a console route, as in `console/src/routing/route.ts`.
 fn status(path: &str) -> StatusCode {
     let is_page = matches!(path, "/" | "/cluster" | "/login")
         || path.starts_with("/w/")
