@@ -313,7 +313,7 @@ test("a template shows its errors once, and never overwrites a colleague's versi
   expect(await user.barriers()).toEqual([]);
   await user.click(user.button("Keep mine"));
   await user.click(user.button("Save template"));
-  await user.sees(/^saved .* by Kim$/);
+  await user.sees(/^Saved .* by Kim$/);
   const [saved] = (await api.templates.list({ workspace, name: "welcome" })).templates;
   expect(saved?.text).toBe("Subject: Hi\n\nMine");
 });

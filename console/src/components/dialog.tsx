@@ -1,5 +1,5 @@
 // A native dialog: it keeps the focus inside, Escape closes it, and the focus goes back to where it was.
-import { type ReactNode, useEffect, useId, useRef } from "react";
+import { type ComponentProps, type ReactNode, useEffect, useId, useRef } from "react";
 import { list } from "../format/numbers";
 import { announce } from "./announce";
 import { Button, IconButton } from "./button";
@@ -51,6 +51,14 @@ export function Dialog({
   );
 }
 
+/** A dialog's fields, above a row of buttons that stays in view. */
+export const DialogForm = ({ buttons, children, ...form }: ComponentProps<"form"> & { buttons: ReactNode }) => (
+  <form {...form}>
+    <div className={style.body}>{children}</div>
+    <div className={style.buttons}>{buttons}</div>
+  </form>
+);
+
 interface DecisionProps {
   title: ReactNode;
   /** The verb with its object: "Move to Live". */
@@ -89,19 +97,21 @@ export function Decision({
   });
   return (
     <Dialog title={title} close={close} wide={wide}>
-      <form onSubmit={submit}>
-        <div className={style.body}>
-          {children}
-          {error && <ErrorBox error={error} />}
-        </div>
-        <div className={style.buttons}>
-          {needs.length > 0 && <p className={style.needs}>Required: {list(needs)}.</p>}
-          <Button onClick={close}>{error?.unknown ? "Close" : "Cancel"}</Button>
-          <Button type="submit" look={danger ? "danger" : "primary"} disabled={busy || !ready || needs.length > 0}>
-            {busy ? "Working…" : error?.unknown ? "Try again" : verb}
-          </Button>
-        </div>
-      </form>
+      <DialogForm
+        onSubmit={submit}
+        buttons={
+          <>
+            {needs.length > 0 && <p className={style.needs}>Required: {list(needs)}.</p>}
+            <Button onClick={close}>{error?.unknown ? "Close" : "Cancel"}</Button>
+            <Button type="submit" look={danger ? "danger" : "primary"} disabled={busy || !ready || needs.length > 0}>
+              {busy ? "Working…" : error?.unknown ? "Try again" : verb}
+            </Button>
+          </>
+        }
+      >
+        {children}
+        {error && <ErrorBox error={error} />}
+      </DialogForm>
     </Dialog>
   );
 }

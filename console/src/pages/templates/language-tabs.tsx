@@ -1,7 +1,7 @@
 // A tab for each language of a template or layout.
 import { useId, useState } from "react";
 import { go } from "../../routing";
-import { Button, Choice, Dialog, TextField } from "../../components";
+import { Button, Choice, Dialog, DialogForm, TextField } from "../../components";
 import { useRead } from "../../api";
 import { type Template, Templates } from "../../api/messaging/templates";
 import { draftNames, loadDraft, partsOf, storeDraft } from "./draft";
@@ -31,12 +31,19 @@ function AddLanguage({ workspace, original, existing, close }: AddProps) {
   };
   return (
     <Dialog title="Add a language" close={close}>
-      <form
-        className={style.new}
+      <DialogForm
         onSubmit={(event) => {
           event.preventDefault();
           if (tag) add(tag);
         }}
+        buttons={
+          <>
+            <Button onClick={close}>Cancel</Button>
+            <Button type="submit" look="primary" disabled={!tag}>
+              Start translating
+            </Button>
+          </>
+        }
       >
         <TextField
           label="Language"
@@ -57,10 +64,7 @@ function AddLanguage({ workspace, original, existing, close }: AddProps) {
             ))}
         </datalist>
         <p>You start with a copy of the default. Once you save it, customers with this language get it instead.</p>
-        <Button type="submit" look="primary" disabled={!tag}>
-          Start translating
-        </Button>
-      </form>
+      </DialogForm>
     </Dialog>
   );
 }

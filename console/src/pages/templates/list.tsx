@@ -7,6 +7,7 @@ import {
   Button,
   type Column,
   Dialog,
+  DialogForm,
   Empty,
   ErrorBox,
   Notice,
@@ -25,7 +26,6 @@ import { Gallery } from "./card";
 import { isLayout, loadDraft, storeDraft } from "./draft";
 import { splitName, templateTitle } from "./language";
 import { newLayout, newTemplate, readStarter } from "./starter";
-import style from "./templates.module.css";
 
 type Kind = "template" | "layout";
 
@@ -66,11 +66,21 @@ function New({ workspace, kind, known, close }: NewProps) {
   });
   return (
     <Dialog title={`New ${kind}`} close={close}>
-      <form className={style.new} onSubmit={open.submit}>
+      <DialogForm
+        onSubmit={open.submit}
+        buttons={
+          <>
+            <Button onClick={close}>Cancel</Button>
+            <Button type="submit" look="primary" disabled={name === "" || open.busy}>
+              {existing ? `Open ${existingKind}` : `Create ${kind}`}
+            </Button>
+          </>
+        }
+      >
         <TextField
           label="Name"
           data-first
-          placeholder={kind === "layout" ? "Brand" : "Cart reminder"}
+          placeholder={kind === "layout" ? "e.g. Brand" : "e.g. Cart reminder"}
           value={typed}
           hint={
             existing ? `A ${existingKind} with the ID ${name} already exists.` : `ID: ${name || "follows the name"}`
@@ -78,10 +88,7 @@ function New({ workspace, kind, known, close }: NewProps) {
           onChange={({ target }) => setTyped(target.value)}
         />
         {open.error && <ErrorBox error={open.error} />}
-        <Button type="submit" look="primary" disabled={name === "" || open.busy}>
-          {existing ? `Open ${existingKind}` : `Create ${kind}`}
-        </Button>
-      </form>
+      </DialogForm>
     </Dialog>
   );
 }

@@ -2,7 +2,7 @@
 import type { EditorView } from "@codemirror/view";
 import { type KeyboardEvent, type ReactNode, useMemo, useRef, useState } from "react";
 import { createPortal, flushSync } from "react-dom";
-import { Button, Dialog, Icon, TextField } from "../../components";
+import { Button, Dialog, DialogForm, Icon, TextField } from "../../components";
 import { TemplateEditor } from "../../components/editor/template-editor";
 import { type FieldGroup, FieldPicker, FieldSelect, placeholderOf } from "../../components/field-picker";
 import { isDocument } from "./draft";
@@ -45,14 +45,21 @@ function LinkDialog({ workspace, kind, selected, fields, insert, close }: LinkDi
   const address = useRef<HTMLInputElement>(null);
   return (
     <Dialog title={`Insert ${kind}`} close={close}>
-      <form
-        className={style.dialog}
+      <DialogForm
         onSubmit={(event) => {
           event.preventDefault();
           // React would also submit the template's form, which contains this portal.
           event.stopPropagation();
           insert(label, url);
         }}
+        buttons={
+          <>
+            <Button onClick={close}>Cancel</Button>
+            <Button type="submit" look="primary">
+              Insert {kind}
+            </Button>
+          </>
+        }
       >
         {kind === "image" && <PictureChooser workspace={workspace} url={url} choose={setUrl} />}
         <TextField
@@ -64,23 +71,20 @@ function LinkDialog({ workspace, kind, selected, fields, insert, close }: LinkDi
           value={label}
           onChange={({ target }) => setLabel(target.value)}
         />
-        <TextField
-          ref={address}
-          label="URL"
-          hint={kind === "image" && "Choose a picture above, or enter the address of one on the web."}
-          required
-          placeholder="https://"
-          data-first
-          value={url}
-          onChange={({ target }) => setUrl(target.value)}
-        />
-        <div className={style.buttons}>
-          <Button type="submit" look="primary">
-            Insert {kind}
-          </Button>
+        <div className={style.line}>
+          <TextField
+            ref={address}
+            label="URL"
+            hint={kind === "image" && "Choose a picture above, or enter the address of one on the web."}
+            required
+            placeholder="https://"
+            data-first
+            value={url}
+            onChange={({ target }) => setUrl(target.value)}
+          />
           <FieldPicker url className={style.picker} groups={fields} target={() => address.current} />
         </div>
-      </form>
+      </DialogForm>
     </Dialog>
   );
 }

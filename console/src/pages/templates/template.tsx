@@ -44,11 +44,13 @@ function Delete({ workspace, saved, close }: { workspace: string; saved: Templat
   if (senders.length > 0) {
     return (
       <Dialog title={`${templateTitle(name)} is in use`} close={close}>
-        <p>
-          This template can’t be deleted, because emails from <UsedBy senders={senders} /> would fail. Publish a version
-          without it, and wait for the customers on earlier versions to finish, or migrate them. A broadcast must finish
-          or be cancelled.
-        </p>
+        <div className={style.dialog}>
+          <p>
+            This template can’t be deleted, because emails from <UsedBy senders={senders} /> would fail. Publish a
+            version without it, and wait for the customers on earlier versions to finish, or migrate them. A broadcast
+            must finish or be cancelled.
+          </p>
+        </div>
       </Dialog>
     );
   }
@@ -265,7 +267,7 @@ export default function TemplatePage({ place }: { place: Extract<WorkspaceRoute,
       beside={
         saved ? (
           <>
-            saved <Time at={saved.savedAt} /> by {saved.actor}
+            Saved <Time at={saved.savedAt} /> by {saved.actor}
             {senders.length > 0 && " · Used by "}
             <UsedBy senders={senders} />
           </>

@@ -8,7 +8,7 @@ export function UseInJourney({ workspace, name, close }: { workspace: string; na
   const journeys = useRead(Journeys.method.list, { workspace }).data?.journeys ?? [];
   return (
     <Dialog title="Use in a journey" close={close}>
-      <div className={style.new}>
+      <div className={style.dialog}>
         <p>Choose the journey that should send this email. You pick the stage next.</p>
         <div className={style.buttons}>
           {journeys.map((journey) => (

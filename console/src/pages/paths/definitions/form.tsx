@@ -35,7 +35,7 @@ function Signals({ label, hint, signals, known, repeatable, set }: SignalsProps)
         hint={hint}
         code
         list={known}
-        placeholder="Type or choose a signal, then press Enter"
+        placeholder="Type a signal, then press Enter"
         value={typed}
         onChange={({ target }) => setTyped(target.value)}
         onKeyDown={({ key }) => key === "Enter" && add()}

@@ -18,6 +18,7 @@ import {
   type Column,
   Decision,
   Dialog,
+  DialogForm,
   Empty,
   Page,
   Panel,
@@ -148,27 +149,29 @@ function New({ rows, close }: { rows: readonly Row[]; close: () => void }) {
   const exists = rows.some((row) => row.name === name);
   return (
     <Dialog title="New path definition" close={close}>
-      <form
-        className={style.new}
+      <DialogForm
         onSubmit={(event) => {
           event.preventDefault();
           go({ page: "definition", name, title: exists ? undefined : title });
         }}
+        buttons={
+          <>
+            <Button onClick={close}>Cancel</Button>
+            <Button type="submit" look="primary" disabled={name === ""}>
+              {exists ? "Open definition" : "Create definition"}
+            </Button>
+          </>
+        }
       >
         <TextField
           label="Title"
           data-first
-          placeholder="Trial to subscription"
+          placeholder="e.g. Trial to subscription"
           value={typed}
           hint={exists ? `A definition with the ID ${name} already exists.` : name && `ID: ${name}`}
           onChange={({ target }) => setTyped(target.value)}
         />
-        <div>
-          <Button type="submit" look="primary" disabled={name === ""}>
-            {exists ? "Open definition" : "Create definition"}
-          </Button>
-        </div>
-      </form>
+      </DialogForm>
     </Dialog>
   );
 }
