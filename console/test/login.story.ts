@@ -117,7 +117,7 @@ test("an administrator invites a colleague, who accepts, logs out and logs in ag
   await ada.button("Account: Ada").click();
   await review(ada, "menu");
   await ada.link("Password and sessions").click();
-  await ada.sees("this session");
+  await ada.sees("This session");
   expect(await ada.link("People").count()).toBe(0);
   await review(ada, "security");
   await field(ada, "Current password").fill(password);

@@ -111,7 +111,9 @@ export function Search() {
           aria-controls={`${id}-list`}
           aria-autocomplete="list"
           aria-activedescendant={shown ? `${id}-${chosen}` : undefined}
-          placeholder="Find a customer, journey or page"
+          placeholder={
+            globalThis.matchMedia?.("(max-width: 640px)").matches ? "Search" : "Find a customer, journey or page"
+          }
           autoComplete="off"
           spellCheck={false}
           value={text}

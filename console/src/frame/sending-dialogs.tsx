@@ -33,7 +33,7 @@ export function PauseDialog({ scopes, close }: { scopes: string[]; close: () => 
     >
       <p>
         Emails, webhooks and worker calls will wait until you resume or discard them. Signals are still accepted, and
-        journeys keep running. Alert notifications and scheduled reports will wait too.
+        journeys keep running. Alert notifications and scheduled reports will wait until you resume.
       </p>
       {scopes.length > 1 && (
         <SelectField label="Apply to" value={scope} onChange={(event) => setScope(event.target.value)}>

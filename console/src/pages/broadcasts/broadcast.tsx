@@ -114,7 +114,7 @@ function RescheduleDialog({ workspace, broadcast, old, close }: Props & { old: C
   };
   return (
     <Decision
-      title={`Reschedule ${broadcastTitle(name)}`}
+      title={`Reschedule “${broadcastTitle(name)}”`}
       verb={now && !isPaused ? "Send now" : "Reschedule broadcast"}
       ready={now || isDateTime(content.at)}
       needs={who.needs}

@@ -22,7 +22,7 @@ export default function NewBroadcastPage({ place }: { place: Place }) {
   const show = (next: BroadcastStep | undefined) => go({ ...place, step: next });
   const back = index > 0 && <Button onClick={() => show(broadcastSteps[index - 1])}>Back</Button>;
   const Form = step === "review" ? undefined : forms[step];
-  const title = resendOf === "" ? "New broadcast" : `Resend ${broadcastTitle(resendOf)}`;
+  const title = resendOf === "" ? "New broadcast" : `Resend “${broadcastTitle(resendOf)}”`;
   return (
     <Page title={title} named={title}>
       <div className={style.wizard}>

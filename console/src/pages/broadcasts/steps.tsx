@@ -108,7 +108,9 @@ export function AudienceStep({ workspace, content, choose }: StepProps) {
             <p>
               {resendOf !== "" && "Only those who were sent the original and have not opened it get this email. "}
               {inherited.length > 0 && "The original’s exclusions still apply. "}
-              Recipients are selected when sending starts, and anyone who has unsubscribed is skipped.{" "}
+              Recipients are selected when sending starts, and anyone who has unsubscribed is skipped.
+            </p>
+            <p>
               <Link to={{ page: "audience-editor" }}>Create an audience</Link>
             </p>
           </div>

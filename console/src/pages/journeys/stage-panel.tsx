@@ -105,7 +105,7 @@ export default function StagePanel({
               <>
                 <dt>Median duration</dt>
                 <dd>{span(figures.medianSeconds)}</dd>
-                <dt>90th percentile</dt>
+                <dt>90% within</dt>
                 <dd>{span(figures.p90Seconds)}</dd>
               </>
             )}

@@ -50,7 +50,7 @@ function summary({ providerOnly, requireCodes, sessionSeconds, idleSeconds }: Po
   const methods = providerOnly
     ? "People can log in only through a provider."
     : `One-time codes are ${requireCodes ? "required" : "optional"} with a password.`;
-  return `${methods} A session lasts ${span(sessionSeconds)}, and ends in a browser after ${span(idleSeconds)} of inactivity.`;
+  return `${methods} A session lasts ${span(sessionSeconds)}. Browser sessions also end after ${span(idleSeconds)} of inactivity.`;
 }
 
 export function LoginPolicy() {

@@ -87,7 +87,7 @@ function Sessions() {
       render: (session) =>
         session.current ? (
           <Tag tone="good" icon="check">
-            this session
+            This session
           </Tag>
         ) : (
           <Button small onClick={() => setEnding(session)}>

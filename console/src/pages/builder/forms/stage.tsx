@@ -124,7 +124,7 @@ export function StageForm({ stage }: { stage: Stage }) {
           <Deadlines
             path={key("deadline")}
             title="Deadlines"
-            hint="Flag customers who stay too long, and act or move them."
+            hint="Flag customers who stay too long, then run actions or move them."
           />
         </>
       )}
