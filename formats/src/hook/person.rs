@@ -113,9 +113,12 @@ fn usable(name: &str, value: &str) -> Option<Identifier> {
 }
 
 impl Definition {
-    /// Whether the document has `person`, and can therefore merge customers.
-    pub fn has_person(&self) -> bool {
-        self.person.is_some()
+    /// The text of the parts of `person` that decide which customers are merged, if the document has it.
+    pub fn merge_rule(&self) -> Option<(String, [Vec<String>; 3])> {
+        let rule = self.person.as_ref()?;
+        let parts = [&rule.same[..], &rule.duplicates[..], rule.lead.as_slice()];
+        let sources = parts.map(|part| part.iter().map(|one| one.source.clone()).collect());
+        Some((rule.identifier.clone(), sources))
     }
 
     /// Applies `person` to an event with these identifiers.

@@ -305,7 +305,7 @@ async fn a_restore_keeps_merges_and_a_late_merge_still_respects_an_erasure() -> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn adding_person_to_a_hook_needs_the_permission_to_merge() -> Result<()> {
+async fn adding_or_changing_person_needs_the_permission_to_merge() -> Result<()> {
     let guarded = Guarded::start().await?;
     let developer = guarded.client(&guarded.token_with("default", &["signals.define"]).await?)?;
     let document = json!({ "type": "item.kind", "customer": { "crm": "item.id" }, "person": { "identifier": "crm" } });
@@ -320,6 +320,14 @@ async fn adding_person_to_a_hook_needs_the_permission_to_merge() -> Result<()> {
         "executions.override",
     )?;
     guarded.admin()?.put_hook(hook.clone(), "test").await?;
-    developer.put_hook(hook, "test").await?;
+    developer.put_hook(hook.clone(), "test").await?;
+    let (mut hook, mut document) = (hook, document);
+    document["person"]["duplicates"] = json!("item.others");
+    hook.document = document.to_string();
+    let refusal = developer.put_hook(hook, "test").await.err();
+    says(
+        &refusal.context("the change was saved")?.to_string(),
+        "executions.override",
+    )?;
     Ok(())
 }

@@ -164,7 +164,7 @@ impl HooksService {
         at_catalog_owner(&self.api, &call, rpc::hooks::Put, needs, &request, here).await
     }
 
-    /// `person` merges customers despite conflicts, so adding it to a hook needs the same permission as a manual merge.
+    /// `person` merges customers despite conflicts, so adding or changing it needs the same permission as a manual merge.
     pub(super) async fn authorize_merges(
         &self,
         call: &CallContext,
@@ -179,8 +179,9 @@ impl HooksService {
         };
         let stored = state.hooks.get(space, &hook.name).map(|h| definition(h));
         blocking(move || {
-            let merges = |hook: &v1::Hook| matches!(validate::mapping(hook), Ok(Some(document)) if document.has_person());
-            if merges(&hook) && !stored.as_ref().is_some_and(merges) {
+            let rule = |hook: &v1::Hook| validate::mapping(hook).ok()??.merge_rule();
+            let new = rule(&hook);
+            if new.is_some() && new != stored.as_ref().and_then(rule) {
                 return Err(refusal);
             }
             Ok(())
