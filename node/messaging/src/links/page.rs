@@ -19,6 +19,8 @@ pub(super) struct Page<'a> {
     /// The reader's first language. Topics may be translated into it even if the page is not.
     language: String,
     pub words: &'static Wording,
+    /// Whether the page ends by saying that essential messages are still sent.
+    pub has_footnote: bool,
     forms: String,
 }
 
@@ -35,6 +37,7 @@ impl<'a> Page<'a> {
             visit,
             words: Wording::choose(&tags),
             language: tags.into_iter().next().unwrap_or_default(),
+            has_footnote: true,
             forms: String::new(),
         }
     }
@@ -116,12 +119,16 @@ impl<'a> Page<'a> {
             required,
             ..
         } = self.words;
+        let footnote = match self.has_footnote {
+            true => format!("<small>{required}</small>"),
+            false => String::new(),
+        };
         let (heading, forms) = (escape_html(heading), &self.forms);
         let html = format!(
             "<!DOCTYPE html>\n<html lang=\"{language}\" dir=\"{direction}\"><head><meta charset=\"utf-8\">\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"><meta name=\"robots\" content=\"noindex\">\
              <title>{heading}</title><style>:root {{ --brand: {colour} }}\n{STYLE}</style></head>\n\
-             <body><main><header>{sender}</header><h1>{heading}</h1>\n{forms}<small>{required}</small></main></body></html>\n"
+             <body><main><header>{sender}</header><h1>{heading}</h1>\n{forms}{footnote}</main></body></html>\n"
         );
         (status, HEADERS, Html(html)).into_response()
     }
