@@ -358,10 +358,12 @@ fn every_alert_rule_is_documented_and_tested() {
 fn the_guide_the_dashboard_and_the_rules_name_real_metrics() {
     let sources: String = files(&root().join("node"), &[".rs"])
         .iter()
-        .filter(|path| {
-            path.to_string_lossy().contains("/src/") && path.to_string_lossy().contains("metrics")
+        .filter(|path| path.to_string_lossy().contains("/src/"))
+        .filter_map(|path| {
+            let text = std::fs::read_to_string(path).expect("it can be read");
+            (path.to_string_lossy().contains("metrics") || text.contains(".add_metrics("))
+                .then_some(text)
         })
-        .map(|path| std::fs::read_to_string(path).expect("it can be read"))
         .collect();
     let dashboard = read("docs/grafana/sojourn.json").replace('\\', "");
     for (page, text) in [
