@@ -251,16 +251,32 @@ async fn a_dry_run_shows_the_age_of_events_and_the_journeys_that_they_would_star
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn zoho_keeps_a_later_lead_apart_and_follows_an_address_through_deals_alone() -> Result<()> {
-    let shop = &Shop::open(Setup::default()).await?;
+    let shop = &Shop::open(Setup::default().with_faults()).await?;
     run(shop, "identity put zoho_crm_id email").await?;
     publish(&shop.client, OFFER).await?;
     let url = &install(shop, "zoho_crm").await?;
+    for (id, email) in [(8, "old1@example.org"), (9, "new1@example.org")] {
+        deliver(
+            url,
+            &json!({ "event": "deal.won", "id": id, "contact_id": 1, "email": email }),
+        )
+        .await?;
+    }
+    // A deal's address counts from its arrival.
+    shop.server
+        .faults()?
+        .skip(std::time::Duration::from_hours(24))?;
     let story = json!({ "one": ["zoho_crm_id=1"], "apart": ["zoho_crm_id=2"], "events": [
-        { "event": "deal.won", "id": 8, "contact_id": 1, "email": "old%@example.org", "modified_time": "2026-03-01T10:00:00Z" },
-        { "event": "deal.won", "id": 9, "contact_id": 1, "email": "new%@example.org", "modified_time": "2026-03-02T10:00:00Z" },
-        { "event": "lead.created", "module": "Leads", "id": 2, "email": "new%@example.org", "modified_time": "2026-03-03T10:00:00Z" },
+        { "event": "lead.created", "module": "Leads", "id": 2, "email": "new%@example.org" },
     ] });
-    tell(shop, url, &story, ORDERS[0], 1).await
+    tell(shop, url, &story, ORDERS[0], 1).await?;
+
+    // A lead that only arrives late is still the contact's own.
+    let story = json!({ "one": ["zoho_crm_id=3", "zoho_crm_id=4"], "events": [
+        { "event": "contact.created", "id": 3, "contact_id": 3, "email": "new%@example.org", "modified_time": "2026-03-02T10:00:00Z" },
+        { "event": "lead.created", "module": "Leads", "id": 4, "email": "new%@example.org", "modified_time": "2026-03-01T10:00:00Z" },
+    ] });
+    tell(shop, url, &story, ORDERS[0], 2).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -330,8 +330,9 @@ impl<'a> Follower<'a> {
             let theirs = self.customer(&address).await?;
             let has_moved = is_weaker && ours.owned().any(|one| one.name == EMAIL);
             let roles = (our_role, role(&theirs, &self.person));
+            let changed_at = self.person.as_of.unwrap_or_else(|| self.time());
             let is_new_lead =
-                self.person.is_lead && !is_weaker && predates_lead(&theirs, &address, self.time());
+                self.person.is_lead && !is_weaker && predates_lead(&theirs, &address, changed_at);
             let is_conversion = !is_new_lead
                 && matches!(
                     roles,
