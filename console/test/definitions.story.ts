@@ -57,6 +57,8 @@ test("a definition is built in the form, previewed, published, turned off and de
   await user.click(user.button("Add variable"));
   await user.sees("20% converted");
   await user.sees("Not published · Draft saved");
+  // A field that has scrolled halfway under the top bar would count as too small.
+  await page.evaluate(() => scrollTo(0, 0));
   expect(await user.barriers()).toEqual([]);
 
   await page.reload();
