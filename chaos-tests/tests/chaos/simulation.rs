@@ -131,7 +131,7 @@ fn audiences_stay_exact_through_crashes_evictions_and_merges() -> Result<()> {
         "audience saved",
     ];
     let mut counts = [0; 4];
-    for seed in [2, 3, 5] {
+    for seed in [2, 3, 5, 7, 11] {
         let ended = simulation::run(&Plan {
             audiences: 30,
             clients: 4,

@@ -362,7 +362,7 @@ async fn each_execution_changes_once_despite_merges_and_a_kill() -> Result<()> {
         anyhow::Ok(())
     };
     // Executions move to other shards while they are listed, and while they are changed.
-    let (number, ()) = tokio::try_join!(remind_all(&client, 3), log_in(0..size / 6))?;
+    let (number, ()) = tokio::try_join!(remind_all(&client, 1), log_in(0..size / 6))?;
     until_batch(&client, number, |batch| done(batch) > 0).await?;
     log_in(size / 6..size / 2).await?;
     client.resume_batch(number, size as u32 / 4, "ann").await?;
