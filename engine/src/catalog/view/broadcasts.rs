@@ -1,6 +1,7 @@
 //! Adds broadcasts and their generated journeys to a view.
 
-use super::{JourneyView, View, compile, journey_view};
+use super::View;
+use super::journeys::{JourneyView, compile, journey_view};
 use crate::catalog::CatalogState;
 use sojourn_journey::broadcast::{journey_name, of_journey};
 use sojourn_journey::compiled::Compiled;

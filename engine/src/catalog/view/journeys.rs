@@ -1,0 +1,183 @@
+//! Compiles a journey's published versions for a view.
+
+use crate::catalog::machine::CatalogState;
+use sojourn_journey::compile::{Journey, Known};
+use sojourn_journey::compiled::Compiled;
+use sojourn_journey::expr::allowance;
+use sojourn_journey::plan::{DateCounters, JourneyState};
+use sojourn_journey::template::Syntax;
+use sojourn_journey::time::Time;
+use sojourn_journey::waiting::Pause;
+use sojourn_proto::{stored, v1};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+#[derive(Debug)]
+pub struct JourneyView {
+    pub name: String,
+    /// Whether the journey takes signals and entries.
+    pub state: JourneyState,
+    /// How the journey treats entries during and after a deactivation.
+    pub pause: Pause,
+    /// Deleted journeys are hidden from lists.
+    pub deleted: bool,
+    /// The live version.
+    pub live: u32,
+    /// Set while only a share of entering customers get the live version.
+    pub rollout: Option<v1::Rollout>,
+    /// All versions.
+    pub versions: BTreeMap<u32, Arc<VersionView>>,
+}
+
+#[derive(Debug)]
+pub struct VersionView {
+    pub version: u32,
+    /// The author's text.
+    pub text: String,
+    pub sha256: Vec<u8>,
+    /// When the version was published, in microseconds.
+    pub at: i64,
+    pub actor: String,
+    pub note: String,
+    /// The version's test file, or an empty string.
+    pub tests: String,
+    /// Deleted versions are hidden from lists.
+    pub deleted: bool,
+    /// Whether the version's templates use Liquid.
+    pub liquid: bool,
+    /// The compiled version, or the reason why this build cannot compile it.
+    pub compiled: Result<Arc<Compiled>, String>,
+}
+
+impl JourneyView {
+    /// The live version.
+    pub fn live(&self) -> Option<&Arc<VersionView>> {
+        self.versions.get(&self.live)
+    }
+
+    /// The versions that customers can enter: the live one and, during a rollout, the previous one.
+    pub fn open_versions(&self) -> impl Iterator<Item = &Arc<VersionView>> {
+        let previous = self.rollout.map(|rollout| rollout.previous_version);
+        let previous = previous.and_then(|version| self.versions.get(&version));
+        self.live().into_iter().chain(previous)
+    }
+
+    /// Explains that the live version cannot be compiled, and how to fix that.
+    pub fn unreadable_message(&self) -> String {
+        let mut open = self.open_versions();
+        let found = open.find_map(|v| Some((v.version, v.compiled.as_ref().err()?.as_str())));
+        let (version, why) = found.unwrap_or((self.live, ""));
+        format!(
+            "this version of Sojourn cannot compile live version {} of journey {} ({}); upgrade the node, publish a \
+             corrected version, or deactivate the journey with `--mode drop`",
+            version, self.name, why
+        )
+    }
+}
+
+// Every start recompiles the published texts with this build's checks. Before you make a check stricter, read the note on
+// published versions in `journey/src/language/compile.rs`.
+pub(super) fn compile(
+    state: &CatalogState,
+    workspace: &str,
+    console_url: &str,
+    (time_zone, locale): &(String, String),
+    version: &stored::CatalogVersion,
+) -> Result<Arc<Compiled>, String> {
+    // Endpoints and templates were checked when the version was published.
+    let known = Known {
+        syntax: match version.liquid {
+            true => Syntax::Liquid,
+            false => Syntax::Placeholders,
+        },
+        time_zone: time_zone.clone(),
+        locale: locale.clone(),
+        ..Known::default()
+    };
+    allowance::waived(|| Journey::compile(&version.text, &known))
+        .map(|mut checked| {
+            checked.compiled.base.corrected_from = state.corrected_from(version);
+            Arc::new(
+                checked
+                    .compiled
+                    .in_workspace(workspace)
+                    .with_console(console_url),
+            )
+        })
+        .map_err(|problems| {
+            let first = problems.first().map(ToString::to_string);
+            first.unwrap_or_else(|| "it cannot be compiled".into())
+        })
+}
+
+pub(super) fn journey_view(
+    name: &str,
+    journey: &stored::CatalogJourney,
+    before: Option<&Arc<JourneyView>>,
+    compile: impl Fn(&stored::CatalogVersion) -> Result<Arc<Compiled>, String>,
+) -> JourneyView {
+    let (mut versions, mut counters) = (BTreeMap::new(), DateCounters::default());
+    for v in &journey.versions {
+        let known = before.and_then(|b| b.versions.get(&v.version));
+        let mut compiled = known.map_or_else(|| compile(v), |k| k.compiled.clone());
+        if let Ok(compiled) = &mut compiled {
+            // Versions from before feature level 10 identify the counters of date entries by position.
+            let is_earlier = compiled.base.corrected_from != Some(Time(i64::MIN));
+            counters.add(compiled, known.is_some() || is_earlier);
+            if let Some(fresh) = Arc::get_mut(compiled) {
+                counters.rename(fresh);
+            }
+        }
+        let same =
+            known.filter(|k| k.note == v.note && k.tests == v.tests && k.deleted == v.deleted);
+        let version = same.cloned().unwrap_or_else(|| {
+            Arc::new(VersionView {
+                version: v.version,
+                text: v.text.clone(),
+                sha256: v.sha256.to_vec(),
+                at: v.at,
+                actor: v.actor.clone(),
+                note: v.note.clone(),
+                tests: v.tests.clone(),
+                deleted: v.deleted,
+                liquid: v.liquid,
+                compiled,
+            })
+        });
+        versions.insert(v.version, version);
+    }
+    JourneyView {
+        name: name.to_owned(),
+        state: state_from(journey.state),
+        pause: Pause {
+            entries_wait: journey.entries_wait,
+            position: journey.state_position,
+            discarded: journey.discarded_position,
+        },
+        deleted: journey.deleted,
+        live: journey.live,
+        rollout: journey.rollout,
+        versions,
+    }
+}
+
+/// Converts a protobuf enum value. Unknown values count as active.
+pub fn state_from(state: u32) -> JourneyState {
+    match v1::JourneyState::try_from(state as i32) {
+        Ok(v1::JourneyState::Held) => JourneyState::Held,
+        Ok(v1::JourneyState::Dropped) => JourneyState::Dropped,
+        Ok(v1::JourneyState::Draining) => JourneyState::Draining,
+        Ok(v1::JourneyState::Active | v1::JourneyState::Unspecified) | Err(_) => {
+            JourneyState::Active
+        }
+    }
+}
+
+pub fn state_to(state: JourneyState) -> v1::JourneyState {
+    match state {
+        JourneyState::Active => v1::JourneyState::Active,
+        JourneyState::Held => v1::JourneyState::Held,
+        JourneyState::Dropped => v1::JourneyState::Dropped,
+        JourneyState::Draining => v1::JourneyState::Draining,
+    }
+}

@@ -1,0 +1,214 @@
+//! One workspace's part of a view, which answers the planner's questions about its journeys.
+
+use super::journeys::JourneyView;
+use crate::quota::Allowance;
+use sojourn_journey::activity::Watchers;
+use sojourn_journey::audience::Audiences;
+use sojourn_journey::compiled::{Compiled, Reentry};
+use sojourn_journey::draw::is_in_share;
+use sojourn_journey::endpoint;
+use sojourn_journey::linking::Settings;
+use sojourn_journey::plan::{Catalog, JourneyState, TypeIndex};
+use sojourn_journey::signal::Identifier;
+use sojourn_journey::waiting::Pause;
+use sojourn_paths::Definition;
+use sojourn_proto::{stored, v1};
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+#[derive(Debug, Default)]
+pub struct WorkspaceView {
+    /// Journeys by name.
+    pub journeys: BTreeMap<String, Arc<JourneyView>>,
+    /// Broadcasts by name. Their journeys are in `journeys`, marked as deleted.
+    pub broadcasts: BTreeMap<String, Arc<stored::CatalogBroadcast>>,
+    /// Audiences and date entries.
+    pub audiences: Arc<Audiences>,
+    /// Endpoints by name.
+    pub endpoints: BTreeMap<String, v1::Endpoint>,
+    /// The parsed definitions of the endpoints that have one.
+    pub definitions: BTreeMap<String, Arc<endpoint::Definition>>,
+    /// The identity settings; `None` if linking is off.
+    pub identity: Option<Settings>,
+    /// The quotas; `None` if the workspace has no record.
+    pub allowance: Option<Allowance>,
+    /// Whether outgoing actions are captured instead of sent.
+    pub sandbox: bool,
+    /// Whether the workspace has an event stream.
+    pub has_streams: bool,
+    /// Whether any event stream includes message events.
+    pub streams_messages: bool,
+    /// Whether any event stream includes consent changes.
+    pub streams_consent: bool,
+    /// For how many days history is kept, if it expires by age.
+    pub history_days: Option<u32>,
+    /// The time zone and locale that the journeys were compiled with.
+    pub(super) formats: (String, String),
+    pub(super) index: TypeIndex,
+    /// Signal types in the entry rules of open versions. Unlike `index`, this covers deleted journeys and broadcasts.
+    entry_types: HashSet<String>,
+    /// The journeys that are not [plain](Catalog::is_plain).
+    special: HashSet<String>,
+    /// Signal types that a rule of a live version names.
+    types: HashSet<String>,
+    /// The types and filters that any version watches. Executions may still be on an earlier version.
+    pub watchers: Arc<Watchers>,
+    /// Signal types that saved dashboards count.
+    pub(super) charted: HashSet<String>,
+    pub(super) records_everything: bool,
+    pub(super) holds_timers: bool,
+    /// Active path definitions.
+    pub(super) paths: Vec<Definition>,
+    /// Journeys that accept signals, but whose live version this build cannot compile.
+    pub(super) unreadable: Vec<Arc<JourneyView>>,
+}
+
+impl WorkspaceView {
+    /// The journeys that accept signals, but whose live version this build cannot compile.
+    pub fn unreadable(&self) -> &[Arc<JourneyView>] {
+        &self.unreadable
+    }
+
+    /// A journey that fails to compile and may need this signal. Its text must mention the signal's type, unless no other
+    /// journey has `matched` the signal.
+    pub fn unreadable_for(&self, kind: &str, matched: bool) -> Option<&Arc<JourneyView>> {
+        let mentions =
+            |journey: &JourneyView| journey.open_versions().any(|v| v.text.contains(kind));
+        let mut journeys = self.unreadable.iter();
+        journeys.find(|journey| !matched || mentions(journey))
+    }
+
+    /// Whether signals of this type are kept for reports: an active path definition or a split's metric names them.
+    pub fn is_touchpoint(&self, kind: &str) -> bool {
+        self.index.measured.contains(kind) || self.paths.iter().any(|paths| paths.names(kind))
+    }
+
+    /// Whether a journey, path definition or saved card names a signal type.
+    pub fn reports_on(&self, kind: &str) -> bool {
+        self.names(kind) || self.is_touchpoint(kind) || self.charted.contains(kind)
+    }
+
+    /// Whether a journey names a signal type: in a rule, with `happened`, or by asking for a fact of its object.
+    pub fn names(&self, kind: &str) -> bool {
+        self.types.contains(kind) || self.watchers.watches(kind) || self.index.asks_for(kind)
+    }
+
+    pub(super) fn insert(&mut self, name: String, journey: Arc<JourneyView>) {
+        for compiled in journey.open_versions().flat_map(|v| &v.compiled) {
+            let types = compiled.entry.iter().flat_map(|rule| &rule.on);
+            self.entry_types.extend(types.cloned());
+        }
+        let has_parallel_runs = journey
+            .versions
+            .values()
+            .flat_map(|v| &v.compiled)
+            .any(|c| c.instance_key.is_some() || c.reentry == Reentry::Concurrent);
+        if has_parallel_runs || matches!(journey.state, JourneyState::Held | JourneyState::Dropped)
+        {
+            self.special.insert(name.clone());
+        }
+        self.journeys.insert(name, journey);
+    }
+
+    pub(super) fn add(&mut self, compiled: &Compiled) {
+        self.index.add(compiled);
+        self.types.extend(compiled.listens.iter().cloned());
+    }
+}
+
+impl Catalog for WorkspaceView {
+    fn ended_broadcast(&self, name: &str) -> Option<u64> {
+        let broadcast = self.broadcasts.get(name)?;
+        let has_ended =
+            broadcast.ended_at.is_some() && (broadcast.entries.is_some() || broadcast.closed);
+        (has_ended && broadcast.batch > 0).then_some(broadcast.batch)
+    }
+
+    fn live(&self, journey: &str) -> Option<(u32, Arc<Compiled>)> {
+        let live = self.journeys.get(journey)?.live()?;
+        let compiled = live.compiled.as_ref().ok()?;
+        Some((live.version, compiled.clone()))
+    }
+
+    fn entering(&self, journey: &str, customer: &Identifier) -> Option<(u32, Arc<Compiled>)> {
+        let view = self.journeys.get(journey)?;
+        let (live, compiled) = (view.live, view.live()?.compiled.as_ref().ok()?);
+        match view.rollout {
+            Some(v1::Rollout {
+                share,
+                previous_version,
+            }) if !is_in_share(&compiled.workspace, journey, live, customer, share) => {
+                Some((previous_version, self.version(journey, previous_version)?))
+            }
+            _ => Some((live, compiled.clone())),
+        }
+    }
+
+    fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>> {
+        let version = self.journeys.get(journey)?.versions.get(&version)?;
+        version.compiled.as_ref().ok().cloned()
+    }
+
+    fn listening(&self, kind: &str) -> Vec<String> {
+        self.index.entries.get(kind).cloned().unwrap_or_default()
+    }
+
+    fn state(&self, journey: &str) -> JourneyState {
+        self.journeys
+            .get(journey)
+            .map_or(JourneyState::Active, |j| j.state)
+    }
+
+    fn may_start(&self, kind: &str) -> bool {
+        self.entry_types.contains(kind)
+    }
+
+    fn is_plain(&self, journey: &str) -> bool {
+        !self.special.contains(journey)
+    }
+
+    fn pause(&self, journey: &str) -> Pause {
+        self.journeys
+            .get(journey)
+            .map(|j| j.pause)
+            .unwrap_or_default()
+    }
+
+    fn holds_timers(&self, journey: &str) -> bool {
+        self.holds_timers
+            && matches!(
+                self.state(journey),
+                JourneyState::Active | JourneyState::Draining
+            )
+    }
+
+    fn looking_back(&self) -> Vec<String> {
+        self.index.looking_back.clone()
+    }
+
+    fn watchers(&self) -> &Watchers {
+        &self.watchers
+    }
+
+    fn audiences(&self) -> &Audiences {
+        &self.audiences
+    }
+
+    fn records(&self, kind: &str) -> bool {
+        self.records_everything
+            || self.index.records(kind)
+            || self.paths.iter().any(|paths| paths.names(kind))
+            || self
+                .charted
+                .iter()
+                .any(|pattern| sojourn_paths::definition::fits(pattern, kind))
+    }
+
+    fn may_record(&self, kind: &str) -> bool {
+        self.index.entries.contains_key(kind) || self.records(kind)
+    }
+
+    fn identity(&self) -> Option<&Settings> {
+        self.identity.as_ref()
+    }
+}
