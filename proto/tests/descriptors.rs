@@ -10,12 +10,14 @@ fn the_committed_descriptors_are_up_to_date() {
     );
 }
 
+/// protoc-gen-go takes a package's name from `go_package` even if an `M` option gives its path, so
+/// adding the option would rename the package in existing programs.
 #[test]
-fn every_public_schema_is_in_one_go_package() {
+fn go_users_choose_their_own_package() {
     let set: prost_types::FileDescriptorSet =
         prost::Message::decode(sojourn_proto::DESCRIPTORS).unwrap();
     for file in set.file.iter().filter(|f| f.package() == "sojourn.v1") {
-        let package = file.options.as_ref().map(|options| options.go_package());
-        assert_eq!(package, Some("sojourn/v1"), "{}", file.name());
+        let package = file.options.as_ref().and_then(|o| o.go_package.as_ref());
+        assert_eq!(package, None, "{}", file.name());
     }
 }
