@@ -1,8 +1,10 @@
 //! One shard on this node: its replicated [`state`], and the path of a decision from the [`proposer`] to [`apply`].
 
-// Three guards ensure that a decision is applied only to the state that it was made on. It names its predecessor (`apply`). Its ID
-// names the leader and term whose entries may carry it (`machine`). And a customer that wakes waits for its earlier decisions
-// (`pending`). The last guard masks the loss of the first in simulations, so `--bug sequence-number` removes both.
+// Three checks ensure that a decision is applied only to the state that it was made on. First, it
+// names the customer's previous decision (`apply`). Second, it is valid only in a log entry from
+// the leader and term in its ID (`machine`). Third, a customer is not reloaded while it has pending
+// decisions (`pending`). The third check would hide the removal of the first in simulations, so
+// `--bug sequence-number` disables both.
 
 pub mod decision;
 pub mod env;

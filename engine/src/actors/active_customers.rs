@@ -1,6 +1,8 @@
-//! The awake customers on a shard's owner, and the requests that wait for each of them.
+//! The customers that are awake on a shard's owner, each with its queue of requests.
 //!
-//! A customer handles one request at a time, in order of arrival. [`super::decision_loop`] runs these turns.
+//! A customer is *awake* while the owner holds its *pending state*: the committed record plus the
+//! decisions that have not been applied yet. It handles one request at a time, in order of arrival.
+//! Handling one request is a *turn*, and [`super::decision_loop`] runs the turns.
 
 use super::arrivals::{Arrivals, Stay};
 use super::customer::AwakeCustomer;
@@ -62,16 +64,17 @@ struct Inner {
     /// Customers that had requests in flight when their pending state was discarded.
     left: HashMap<CustomerKey, Arc<InFlight>, FixedState>,
     arrivals: Arrivals,
-    /// The turns that the loop has not started yet.
+    /// The turns that the decision loop has not started yet.
     ready: Vec<Turn>,
     /// The customers whose current turn [`ActiveCustomers::finish_decisions`] is waiting for.
     awaited: Vec<CustomerKey>,
-    /// Set while the loop waits for turns.
+    /// Set while the decision loop waits for turns.
     waker: Option<Waker>,
 }
 
 impl Inner {
-    /// Whether a customer has requests in flight from before its pending state was discarded. Nothing may overtake them.
+    /// Whether a customer has requests in flight from before its pending state was discarded. New
+    /// requests are turned away until those finish, to preserve the order of arrival.
     fn is_left_behind(&mut self, customer: &CustomerKey) -> bool {
         if self.left.is_empty() {
             return false;
@@ -150,7 +153,7 @@ impl Inner {
     }
 }
 
-/// Unlocks the table, and then wakes the loop if it has turns to start.
+/// Releases the lock, and then wakes the decision loop if it has turns to start.
 fn unlock(mut inner: parking_lot::MutexGuard<'_, Inner>) {
     let has_turns = !inner.ready.is_empty();
     let waker = inner.waker.take_if(|_| has_turns);
@@ -161,7 +164,8 @@ fn unlock(mut inner: parking_lot::MutexGuard<'_, Inner>) {
 }
 
 impl ActiveCustomers {
-    /// An empty table, without a leadership.
+    /// Creates an empty set, which rejects requests until [`Self::set_session`] starts a
+    /// leadership.
     pub fn new(node_in_flight: Arc<InFlight>) -> ActiveCustomers {
         ActiveCustomers {
             node_in_flight,
@@ -184,12 +188,13 @@ impl ActiveCustomers {
         for (customer, entry) in busy {
             inner.left.insert(customer.clone(), entry.in_flight.clone());
         }
-        // Dropping a request reroutes it, which must not happen before `left` is complete.
+        // Dropping a queued request makes its sender retry. Do that only now that `left` lists its
+        // customer, or a newer request could overtake the retry.
         drop(inner);
         drop(old);
     }
 
-    /// The clients' requests on all of the node's shards.
+    /// The counter of client requests in flight across all of the node's shards.
     pub fn node_in_flight(&self) -> &Arc<InFlight> {
         &self.node_in_flight
     }
@@ -267,7 +272,7 @@ impl ActiveCustomers {
         self.inner.lock().is_left_behind(customer)
     }
 
-    /// Requeues a request whose decision was ignored.
+    /// Requeues a request whose decision the state machine ignored, so that it is decided again.
     pub fn again(&self, mut request: Request) {
         // The decision is known not to have been applied.
         request.decided = false;
@@ -344,7 +349,7 @@ impl ActiveCustomers {
         while !is_finished() {
             tokio::time::sleep(std::time::Duration::from_millis(5)).await;
         }
-        // Decisions are applied in the order of their IDs.
+        // Decisions are applied in the order of their IDs, so waiting for the last one is enough.
         let last = self
             .session()
             .and_then(|s| s.context.pending.fate_of(s.last_id()));
@@ -354,8 +359,8 @@ impl ActiveCustomers {
         }
     }
 
-    /// Discards the pending state of the customers that made a decision which was not applied. Customers that have woken
-    /// since then are kept.
+    /// After the decision `decided` failed to apply, discards the pending state of the customers
+    /// with this hash. Customers that were loaded after the decision was made are unaffected.
     pub fn invalidate(&self, hash: u64, decided: DecisionId) {
         let mut inner = self.inner.lock();
         let session = inner.session.as_ref();
@@ -374,8 +379,8 @@ impl ActiveCustomers {
         }
     }
 
-    /// Passivates customers beyond `keep`, or newcomers during a flood (see [`super::arrivals`]), once there are enough to
-    /// justify a scan.
+    /// Passivates idle customers once the shard is 25% over its limit of `keep`. During a burst of
+    /// new customers, also passivates those that had only one signal (see [`super::arrivals`]).
     pub(super) fn make_room(&self, keep: usize) {
         let mut guard = self.inner.lock();
         let inner = &mut *guard;
@@ -392,7 +397,8 @@ impl ActiveCustomers {
         }
     }
 
-    /// Passivates the customers that have been idle since `since`, and notices the end of a flood.
+    /// Periodic upkeep: passivates the customers that have been idle since `since`, and checks
+    /// whether a burst of new customers has ended.
     pub(super) fn tick(&self, since: Instant, keep: usize) {
         self.passivate(since, keep);
         let inner = &mut *self.inner.lock();
@@ -427,7 +433,6 @@ impl ActiveCustomers {
         self.inner.lock().customers.len()
     }
 
-    /// The shard's in-flight counter.
     pub fn in_flight(&self) -> Arc<InFlight> {
         self.shard_in_flight.clone()
     }

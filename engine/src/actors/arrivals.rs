@@ -1,12 +1,14 @@
 //! Decides which customers are worth keeping awake.
 //!
-//! An import or a burst of timers wakes far more customers than a shard can keep, and most of them have no further input.
-//! During such a *flood*, a customer is passivated almost at once, unless a second signal has made it a *regular*.
+//! An import or a burst of timers wakes far more customers than a shard can keep, and most of them
+//! have no further input. During such a *flood*, a customer is passivated almost at once, unless a
+//! second signal has made it a *regular*. The other customers are *newcomers*, and a *sweep* is one
+//! pass that passivates them.
 
 use crate::recently::Recently;
 use crate::request::Input;
 
-/// Why a customer is awake.
+/// Whether an awake customer is likely to have more input.
 #[derive(Clone, Copy)]
 pub(super) enum Stay {
     /// The customer has had signals on separate occasions, so more are likely.
@@ -14,21 +16,23 @@ pub(super) enum Stay {
     Newcomer {
         /// The hash of the customer's first signal's ID.
         first_signal: Option<u64>,
-        /// The number of sweeps before the customer woke.
+        /// The value of `Arrivals::sweeps` when the customer woke.
         sweeps: u64,
     },
 }
 
-/// Follows the customers that wake in one shard.
+/// Tracks how fast customers wake in one shard, to detect floods.
 #[derive(Default)]
 pub(super) struct Arrivals {
-    /// The awake customers who are not regulars. Passivation is accounted for only at the next tick.
+    /// The number of awake [`Stay::Newcomer`]s. Passivated ones stay in the count until the next
+    /// tick.
     newcomers: usize,
     since_tick: usize,
     since_sweep: usize,
     sweeps: u64,
     is_flooded: bool,
-    /// The first signals of the newcomers that were swept.
+    /// The `first_signal` of each recently passivated newcomer, so that a second signal can be
+    /// recognised if the customer wakes again.
     swept: Recently<u64>,
 }
 
@@ -38,7 +42,8 @@ fn sweep_every(keep: usize) -> usize {
 }
 
 impl Arrivals {
-    /// Notes that a customer has woken. Its input goes to [`Self::input`] next.
+    /// Counts a customer that has just woken. The caller must then pass its input to
+    /// [`Self::input`].
     pub(super) fn woke(&mut self, hash: u64) -> Stay {
         self.newcomers += 1;
         self.since_tick += 1;
@@ -56,7 +61,8 @@ impl Arrivals {
         else {
             return;
         };
-        // Compare IDs, because a signal that linking delivers again must not count as a second signal.
+        // Compare IDs, because a signal is delivered again after its identifiers have been linked,
+        // and that must not count as a second signal.
         let signal = xxhash_rust::xxh3::xxh3_64(sent.id.as_bytes());
         if *first_signal.get_or_insert(signal) != signal && is_alone {
             *stay = Stay::Regular;
@@ -73,7 +79,7 @@ impl Arrivals {
         }
     }
 
-    /// Begins a sweep of the newcomers, if one is due.
+    /// Returns whether it is time to passivate newcomers, and if so counts a new sweep.
     pub(super) fn begin_sweep(&mut self, keep: usize) -> bool {
         self.is_flooded |= self.newcomers > keep / 2;
         let is_due = self.is_flooded && self.since_sweep >= sweep_every(keep);

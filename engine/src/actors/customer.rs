@@ -1,5 +1,8 @@
-//! An awake customer on the owner. It screens each request, has it decided, usually by a [`turn`], and passes the decision
-//! to the proposer. It decides the next request on the pending state, without waiting for apply.
+//! A customer that is loaded on the shard's owner. It checks each request, decides it (usually in
+//! [`turn`]) and passes the decision to the proposer.
+//!
+//! The next request does not wait for that decision to be applied. It is decided on the *pending
+//! state*: the record as it will be once all proposed decisions have been applied.
 
 mod audiences;
 mod batch;
@@ -49,7 +52,8 @@ pub(super) struct AwakeCustomer {
     known: Option<CustomerState>,
     /// Whether `known` is an empty placeholder for an erased record.
     is_vacant: bool,
-    /// The packed customers of this hash, if they are evicted. The next decision carries them back into memory.
+    /// The encoded records with this customer's hash, if they had been evicted to disk. The next
+    /// decision includes them, so that every replica can load them without reading the disk.
     returning: Option<Bytes>,
     unread: Unread,
     /// The summary of the customer's earlier signals, and the catalog position that it was read for.
@@ -95,8 +99,9 @@ impl AwakeCustomer {
         if let Err(error) = self.load().await {
             return self.respond(request, Err(error)).map(drop);
         }
-        // Decide a signal's merge offer first, so that both usually share a log entry. The router repeats the offer if it is
-        // not adopted.
+        // If the signal comes with an offer to merge in a new identifier, decide the offer first,
+        // so that both decisions usually share a log entry. If the merge fails, the router offers
+        // it again.
         if let Some(offer) = self.offer_with(&request.input)
             && let Err(error) = Box::pin(self.decide(self.own_request(offer).0)).await
         {
@@ -121,7 +126,8 @@ impl AwakeCustomer {
         }
     }
 
-    /// Decides an action's result, after the `email.sent` signal that it may still need.
+    /// Decides an action's result. If the action sent an email whose `email.sent` signal has not
+    /// been recorded yet, decides that signal first.
     async fn decide_result(&mut self, request: Request) -> Result<(), Fault> {
         let missed = self.known.as_ref().and_then(|known| {
             let view = self.context.view();
@@ -141,7 +147,8 @@ impl AwakeCustomer {
 
     /// Decides a request, unless it repeats an earlier one. Returns whether it was accepted.
     async fn decide(&mut self, request: Request) -> Result<bool, Fault> {
-        // The node's time stands still until it is confirmed again. Wait, because a timer set from that time would fire early.
+        // The node's clock is frozen while it waits to be checked against its peers again. Wait
+        // too, because a timer set from the frozen time would fire early.
         if self.context.env.clock.has_lapsed() {
             Box::pin(time::until_confirmed(&self.context.env.clock)).await;
         }
@@ -199,8 +206,8 @@ impl AwakeCustomer {
         pending.answer_after(self.last(), request, reply, &self.session.confirm);
     }
 
-    /// Releases the actors, with any part that they decided but was not proposed. The next input wakes the executions
-    /// from the pending state.
+    /// Returns the executions' actors to the pool, discarding any changes that were not proposed.
+    /// The next input reloads the executions from the pending state.
     pub(super) fn let_executions_go(&mut self) {
         for (_, actor) in self.executions.drain(..) {
             self.session.executions.release(actor);

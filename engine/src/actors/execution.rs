@@ -39,7 +39,7 @@ pub struct Decide {
     pub compiled: Arc<Compiled>,
     /// The time of the decision, and whether transitions are allowed.
     pub moment: Moment,
-    /// For an entry: what to start.
+    /// The execution to start, if the input enters the customer into a journey.
     pub start: Option<Start>,
     /// For a migration: the version to move to.
     pub target: Option<Box<MigrationTarget>>,
@@ -88,7 +88,7 @@ impl Actor for ExecutionActor {
         if let Ok(decided) = &answer {
             state.clone_from(&decided.after);
         }
-        // The turn is gone if the leadership has ended.
+        // The receiver has been dropped if the leadership has ended.
         let _ = message.reply.send(Some(answer));
         Ok(())
     }

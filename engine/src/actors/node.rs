@@ -32,7 +32,8 @@ pub struct Failures {
 }
 
 impl Failures {
-    /// The panics at each level of the tree, under its public name.
+    /// The panic count of each level of the supervision tree, with its label in the status and
+    /// metrics.
     pub fn panics(&self) -> [(&'static str, &FailureCount); 3] {
         [
             ("execution", &self.execution),

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use tokio::sync::{Notify, mpsc};
 
-/// One leadership of this node, in this process.
+/// One uninterrupted period in which this process owns the shard. Issues decision IDs and times.
 pub struct Session {
     /// The leader's term.
     pub term: u64,
@@ -20,22 +20,23 @@ pub struct Session {
     /// When the leadership began, in microseconds. Unique within a term.
     pub epoch: u64,
     pub proposals: mpsc::UnboundedSender<Proposal>,
-    /// Receives the replies that have no decision, and so need a leadership check.
+    /// The queue for replies that have no log entry. They are sent only after a quorum has
+    /// confirmed that this node still leads.
     pub confirm: Confirm,
     pub context: Arc<ShardContext>,
-    /// The pool of execution actors.
     pub executions: ExecutionActors,
     /// Notified when an operator asks for the shard's time to be repaired.
     pub repair_wanted: Notify,
-    /// Notified regularly while the shard's time is ahead.
+    /// Notified regularly while the shard's decision time is ahead of the node's clock.
     pub found_ahead: Notify,
     counter: AtomicU64,
     clock: AtomicI64,
 }
 
 impl Session {
-    /// Starts a leadership. Its clock starts at its epoch, which is after the shard's last `at`, so applying any of its
-    /// decisions prevents that epoch from being reused.
+    /// Starts a leadership. Decision times start at `epoch`. A later leadership picks an epoch
+    /// after the shard's last decision time, so an epoch cannot be reused once one of its decisions
+    /// is applied.
     pub fn new(
         (term, node, epoch): (u64, u64, u64),
         (proposals, confirm): (mpsc::UnboundedSender<Proposal>, Confirm),
@@ -88,7 +89,7 @@ impl Session {
         self.counter.load(Ordering::Relaxed)
     }
 
-    /// Makes every later `at` of this leadership at least `time`.
+    /// Ensures that [`Self::at`] returns at least `time` from now on.
     pub fn not_before(&self, time: Time) {
         self.clock.fetch_max(time.0, Ordering::AcqRel);
     }

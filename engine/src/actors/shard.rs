@@ -18,9 +18,10 @@ use tokio::time::Instant;
 
 /// How often to look for idle customers.
 const PASSIVATE_EVERY: Duration = Duration::from_secs(5);
-/// The number of customers checked per tick, under one lock. Each check reads ten bytes.
+/// How many customers are checked for eviction per tick, while holding the shard's lock. Each check
+/// reads only a ten-byte header.
 const LOOK: usize = 8_192;
-/// How many times an execution may panic on one input before it is set aside.
+/// How many times an execution may panic on one input before it is put on hold.
 const ATTEMPTS: u8 = 3;
 
 pub struct ShardActor;
@@ -40,8 +41,8 @@ pub struct ShardArgs {
 }
 
 impl ShardArgs {
-    /// Records an execution's panic and retries its input on a new actor. After [`ATTEMPTS`] panics, the execution is set
-    /// aside instead.
+    /// Records an execution's panic and retries its input on a new actor. After [`ATTEMPTS`]
+    /// panics, the execution is put on hold instead.
     async fn restart(
         &self,
         myself: ActorRef<Tick>,
@@ -86,7 +87,8 @@ impl ShardArgs {
         let idle: Vec<(u64, Slot)> = {
             let state = self.context.state.lock();
             if state.waiting.bytes() > limits::HISTORY_WAITING_MAX / 2 {
-                // Eviction can wait until checkpoints have caught up.
+                // Each eviction adds to the history buffer, so wait until a checkpoint has drained
+                // it.
                 return;
             }
             let mut found = Vec::new();
@@ -158,7 +160,8 @@ impl Actor for ShardActor {
         if let Some(session) = state.customers.session() {
             session.executions.stop_spares();
         }
-        // The limit keeps apply from waiting long for the lock. The next tick continues.
+        // Pack a limited number per tick, so that the lock does not hold up the state machine for
+        // long.
         state.context.state.lock().pack_idle(idle, 4_096);
         if !state.context.view().suspended {
             state.evict_idle();
@@ -174,7 +177,8 @@ impl Actor for ShardActor {
     ) -> Result<(), ActorProcessingErr> {
         bugs::panic_point("shard");
         match event {
-            // Any failure other than a crash has lost its input, so it escalates to the whole shard.
+            // Only a `Crash` carries the input needed for a retry. Any other error fails this actor
+            // too, which restarts the whole shard.
             SupervisionEvent::ActorFailed(_, error) => {
                 state.restart(myself, *error.downcast::<Crash>()?).await
             }

@@ -1,5 +1,5 @@
-//! A decision: the result of one input for one customer. The owner uses it as values, and the log and history store it
-//! as bytes.
+//! A decision: the result of one input for one customer. Decisions are the unit that the log
+//! replicates and that history stores.
 
 mod encode;
 
@@ -56,7 +56,8 @@ pub struct Decision {
     pub time_ahead: bool,
     /// Warnings for the sender.
     pub notes: Vec<String>,
-    /// The packed customers of this hash if they were evicted, because apply never reads history.
+    /// The customer's packed bucket, if it had been evicted to disk. The decision carries it so
+    /// that replicas can apply the decision without reading their history.
     pub returned: Option<Bytes>,
     /// Whether the signal is added to the customer's trace. Set only once every node supports traces.
     pub traced: bool,
@@ -67,10 +68,10 @@ pub struct Decision {
     pub outcome: Option<Outcome>,
 }
 
-/// Counts that do not follow from a decision's events.
+/// Inputs to the replicated counters and indexes that cannot be derived from a decision's events.
 #[derive(Clone, Debug, Default)]
 pub struct Counted {
-    /// The first open or click of an email.
+    /// Set if the decision records the first open or click of an email.
     pub engagement: Option<Box<Engagement>>,
     /// Set from feature level 9, where every replica also counts the decision by hour.
     pub hourly: bool,
@@ -148,7 +149,8 @@ impl Decision {
         }
     }
 
-    /// Whether this decision evicts an idle customer.
+    /// Whether an idle customer is evicted after this decision. Housekeeping on a customer that
+    /// `was_evicted` evicts it again.
     pub fn evicts(&self, was_evicted: bool) -> bool {
         match &self.cause {
             stored::cause::Cause::Leave(leave) => !leave.stays,

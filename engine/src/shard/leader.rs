@@ -1,4 +1,5 @@
-//! What only a shard's owner does: proposing decisions, answering their callers and pacing its work.
+//! The parts of a shard that run only on its owner: proposing decisions, replying to callers and
+//! limiting load.
 
 pub mod confirm;
 pub mod context;

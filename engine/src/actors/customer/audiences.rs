@@ -14,7 +14,8 @@ use sojourn_journey::turn;
 use sojourn_proto::stored::{self, link_step};
 use std::sync::Arc;
 
-/// How long notices wait for the signal that caused a merge. The signal never arrives if its node fails and its sender gives up.
+/// How long audience entry and exit notices wait after a merge for the signal that caused it. The
+/// wait is bounded because that signal never arrives if its node fails and its sender gives up.
 const SIGNAL_AFTER_MERGE: Span = Span::from_seconds(10);
 
 impl AwakeCustomer {
@@ -61,8 +62,9 @@ impl AwakeCustomer {
             Err(error @ Reply::Error(_)) => error,
             response => return response,
         };
-        // The audience notice was rejected and may wait for hours. Store the memberships anyway, so that this record does
-        // not block the sweep.
+        // A journey could not accept the notice of the membership change, and the retry may be
+        // hours away. Store the memberships anyway, so that the audience sweep can move past this
+        // record.
         self.let_executions_go();
         match self.catch_up(true).await? {
             Response::Reply(_) => Err(error),
@@ -70,8 +72,8 @@ impl AwakeCustomer {
         }
     }
 
-    /// Whether a signal has just caused a merge and has yet to be decided itself. It may undo what the merge did to the
-    /// memberships, so even a notice without `settle` waits for it.
+    /// Whether a signal has just caused a merge but has not been decided itself yet. The signal may
+    /// reverse the merge's membership changes, so journeys are not told of them until then.
     fn awaits_signal(&self, record: &CustomerState) -> bool {
         let now = self.now();
         record.customer.links.linked.iter().any(|link| {
@@ -80,7 +82,7 @@ impl AwakeCustomer {
             };
             let hash = id_hash(self.me.hash, source, id);
             let may_be_forgotten = record.recent_overflowed && record.last_at > link.at;
-            // The signal of an inherited link was decided by another record.
+            // Ignore links inherited from a merged customer: their signals went to that record.
             link.into == self.me.key
                 && now < link.at.plus(SIGNAL_AFTER_MERGE)
                 && !may_be_forgotten
@@ -88,8 +90,8 @@ impl AwakeCustomer {
         })
     }
 
-    /// Evaluates the memberships of a record that a step of a merge or an unlink has created or changed. An adoption does
-    /// this itself.
+    /// Re-evaluates the audiences of a record that a merge or unlink step has created or changed.
+    /// The `Adopt` step is not handled here, because it merges the memberships itself.
     pub(super) fn after_link_step(&self, draft: &mut Draft) {
         let stored::cause::Cause::Link(stored::LinkStep {
             step: Some(step), ..
@@ -103,8 +105,8 @@ impl AwakeCustomer {
         let Some(after) = after.filter(|after| after.linking.state == RecordState::Customer) else {
             return;
         };
-        // A blank record has no history to read, and the sweep may already have passed it, so its memberships are
-        // initialised here.
+        // Initialise a new record's memberships here. It has no history to read, and the audience
+        // sweep may already be past its hash.
         let is_blank = after.recent.is_empty()
             && after.expired.is_none()
             && after.customer.audiences.is_empty()

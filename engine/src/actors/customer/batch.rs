@@ -26,7 +26,8 @@ fn known_answer(record: &CustomerState, batch: u64, id: ExecutionId) -> Option<A
     if record.linking.is_frozen() {
         return Some(Answer::Busy);
     }
-    // Follow the pointer even for an ended execution, because a merge moves its batch marks to the surviving customer.
+    // Redirect to the surviving customer even if the execution has ended, because after a merge
+    // only that customer records which batch items are done.
     if let Some(to) = record.linking.moved_to(id).or(record.pointer()) {
         return Some(Answer::Pointer(to.clone()));
     }
@@ -128,8 +129,9 @@ impl AwakeCustomer {
         Ok(response)
     }
 
-    /// The answer for an item that has been applied, or whose batch is not running. A record keeps a limited number of marks,
-    /// and none after an unlink, so this checks its receipts.
+    /// The answer for an item that has already been applied, or whose batch is not running. Looks
+    /// up the item's receipt, because a record remembers only a limited number of batch outcomes
+    /// and loses them in an unlink.
     pub(super) fn settled_answer(
         &self,
         batch: &CatalogBatch,
@@ -145,7 +147,7 @@ impl AwakeCustomer {
         })
     }
 
-    /// Applies an item to its [targets](Self::targets), and marks them.
+    /// Applies an item to its [targets](Self::targets), and notes in the record that they are done.
     async fn apply_item(
         &mut self,
         batch: u64,
@@ -239,7 +241,8 @@ impl AwakeCustomer {
         }
     }
 
-    /// Takes an item's turn. Without a decision, the response is the item's result.
+    /// Decides a batch item's input. If that produces no decision, converts the reply into the
+    /// item's [`Answer`].
     pub(super) async fn item_turn(
         &mut self,
         sent: &Arc<Input>,
@@ -261,8 +264,9 @@ impl AwakeCustomer {
         }))
     }
 
-    /// Marks an adopted execution as skipped or refused. Its commands cross the network, so a delayed copy could otherwise
-    /// change it after this result has been committed.
+    /// Drafts a decision that records an item as skipped or refused, for an execution that a merge
+    /// moved here. Such items arrive over the network, so a delayed duplicate could otherwise
+    /// change the execution after the batch has reported it as unchanged.
     fn draft_refusal(
         &self,
         batch: &CatalogBatch,

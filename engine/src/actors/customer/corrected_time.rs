@@ -16,7 +16,7 @@ use sojourn_proto::v1;
 use std::sync::Arc;
 
 const YEAR_MICROS: i64 = 365 * 24 * 3_600 * 1_000_000;
-/// The ages at which a time counts as close to the present.
+/// A signal's time is plausible from ten years in the past to one year in the future.
 const PLAUSIBLE_AGE: std::ops::RangeInclusive<i64> = -YEAR_MICROS..=10 * YEAR_MICROS;
 const UNITS: [(&str, i64); 2] = [("seconds", 1_000_000), ("milliseconds", 1_000)];
 
@@ -67,8 +67,8 @@ impl AwakeCustomer {
             .or_else(|| self.as_first_received(signal, sent, now))
     }
 
-    /// Gives a consent signal that is resent after a restore its original time. Dated by its new arrival, it would override
-    /// the opt-outs that followed it.
+    /// Gives a consent signal that is resent after a restore its original time. If it took the time
+    /// of its second arrival, it would override the opt-outs that followed it.
     fn as_first_received(
         &self,
         signal: &Signal,
@@ -88,7 +88,8 @@ impl AwakeCustomer {
                 note: note.to_owned(),
             });
         }
-        // After the deduplication window, a sender may use the ID for a new opt-out.
+        // Once the deduplication window has passed, the same ID may belong to a new opt-out, which
+        // must not be backdated.
         let may_be_new = now.since(Time(restored.at)) > self.context.dedup_window;
         if time >= signal.time.unwrap_or(now) || (may_be_new && consent::opts_out(signal)) {
             return None;

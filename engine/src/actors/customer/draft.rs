@@ -60,7 +60,8 @@ pub(super) struct Draft {
     pub record: Option<Box<CustomerState>>,
 }
 
-/// The cause of a decision that the owner makes of its own accord. A `passive` decision does not count as activity.
+/// The cause of a housekeeping decision, which the owner makes without any input. A `passive`
+/// decision does not count as customer activity.
 pub(super) fn sweep(why: &str, passive: bool) -> Cause {
     Cause::Sweep(stored::SweepCause {
         why: why.to_owned(),
@@ -70,7 +71,8 @@ pub(super) fn sweep(why: &str, passive: bool) -> Cause {
 }
 
 impl AwakeCustomer {
-    /// Starts the draft of a decision that is not a turn.
+    /// Starts an empty draft for a decision that does not run the journey rules, such as an
+    /// eviction.
     pub(super) fn draft(&self, cause: Cause, customer: Arc<Customer>) -> Draft {
         Draft {
             cause,
@@ -81,7 +83,7 @@ impl AwakeCustomer {
         }
     }
 
-    /// A request that this customer makes of itself, and its reply.
+    /// Builds an internal request addressed to this customer, and the receiver for its reply.
     pub(super) fn own_request(&self, input: Arc<Input>) -> (Request, oneshot::Receiver<Reply>) {
         let (tx, reply) = oneshot::channel();
         let request = Request {
@@ -123,8 +125,9 @@ impl AwakeCustomer {
         }
         if let Some(record) = draft.record {
             if self.elsewhere().is_some() {
-                // Discard the cached signal summary. A detached record starts without activity, so the summary from before
-                // its merge is incomplete.
+                // The record was frozen or merged, so drop its cached signal summary. An unlinked
+                // record starts without activity, and the summary from before the merge would be
+                // incomplete.
                 self.recalled = None;
             }
             self.known = Some(*record);
@@ -137,7 +140,8 @@ impl AwakeCustomer {
             executions: changes.executions,
         };
         let is_signal = matches!(&draft.cause, Cause::Signal(sent) if !is_internal(&sent.r#type));
-        // Keep broadcast entries out of the trace: they are not customer activity, and every broadcast would lengthen it.
+        // Keep broadcast enrolments out of the trace (the list of signals in the customer's
+        // record): they are not customer activity, and every broadcast would lengthen it.
         let is_broadcast = matches!(&draft.cause, Cause::Signal(sent) if sent.r#type == ENROLLED)
             && changes
                 .parts
@@ -233,7 +237,8 @@ impl AwakeCustomer {
         Ok(())
     }
 
-    /// Adds the origins of adopted executions to a decision's parts, so that their IDs can be read from it alone.
+    /// Adds the original key and run number to each part whose execution arrived in a merge. The
+    /// execution's ID derives from them, and must be computable from the decision alone.
     fn name_origins(&self, changes: &mut Changes) {
         let Some(known) = self
             .known

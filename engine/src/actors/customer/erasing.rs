@@ -51,7 +51,8 @@ impl AwakeCustomer {
         let (workspace, key) = (&self.me.workspace, &self.me.key);
         match (&self.known, input) {
             (Some(known), _) => known.erased_at.is_some(),
-            // Providers name a customer by their address, which need not have been their key.
+            // Email and SMS providers identify a customer by address. The erased customer may have
+            // had another key, so the absence of a tombstone here proves nothing.
             (None, Input::Signal { signal, .. }) => {
                 ADDRESSES.contains(&key.name.as_str())
                     && self.is_aftermath(signal)
@@ -86,8 +87,8 @@ impl AwakeCustomer {
         if is_late && !opts_out {
             return Ok(Some(refusal()));
         }
-        // A receipt lookup is let through, because the signal continues to a stronger identifier, which may belong to a live
-        // customer.
+        // Let a lookup for a duplicate's receipt through. The signal itself goes on to a
+        // higher-priority identifier, which may belong to a live customer.
         let passes_on = routing.as_ref().is_some_and(|routing| routing.receipt_only);
         if passes_on || !(is_late || (self.living().is_none() && self.is_aftermath(signal))) {
             return Ok(None);
@@ -97,7 +98,8 @@ impl AwakeCustomer {
             let suppressed = remote.opt_out_erased(&self.me, signal, at).await;
             match suppressed {
                 Ok(true) => {}
-                // Without an address, only a record can hold the opt-out.
+                // There is no address to put on the suppression list, so store the opt-out in the
+                // customer's record, without the signal's other data.
                 Ok(false) => {
                     reduce_to_opt_out(input);
                     return Ok(None);
@@ -115,7 +117,8 @@ impl AwakeCustomer {
         Ok(Some(Reply::Receipt(receipt)))
     }
 
-    /// Whether a signal only follows from earlier messages, and so is no sign that an erased person has come back.
+    /// Whether a signal is only a reaction to earlier messages, such as a delivery report or an
+    /// opt-out. Such a signal does not mean that an erased person has come back.
     fn is_aftermath(&self, signal: &Signal) -> bool {
         let is_awaited = || {
             let view = self.context.view();
@@ -125,7 +128,8 @@ impl AwakeCustomer {
         late::is_delivery_report(&signal.kind) || (late::only_opts_out(signal) && !is_awaited())
     }
 
-    /// Whether the signal's `unless_erased_since` applies. The past of a record that its key points to is irrelevant.
+    /// Whether this record was erased at or after the signal's `unless_erased_since`. Only the
+    /// record of the signal's first identifier counts, not one that it was merged into.
     fn was_erased_since(&self, signal: &Signal, sent: &v1::Signal) -> bool {
         let (Some(known), Some(since)) = (&self.known, sent.unless_erased_since) else {
             return false;
@@ -168,7 +172,7 @@ impl AwakeCustomer {
         since.is_some_and(|since| since < before)
     }
 
-    /// Replaces the record with a tombstone, if it is still as it was inspected.
+    /// Replaces the record with a tombstone, unless it has changed since the erasure inspected it.
     pub(super) fn erase(&mut self, asked: &stored::EraseRecord) -> Response {
         let record = self.known.as_ref();
         if record.is_some_and(|r| r.linking.owes()) || self.context.merges.is_paused() {

@@ -26,7 +26,8 @@ impl AwakeCustomer {
         let Some(plan) = plan.await? else {
             return Ok(Response::unchanged());
         };
-        // Update the audiences while the history still exists. Their tallies are kept, so the expiry changes no membership.
+        // Update the audiences while the history still exists. Their signal counts stay in the
+        // record, so the expiry changes no membership.
         let customer = self.caught_up(true).await?.customer;
         let stays = self
             .returning

@@ -52,8 +52,9 @@ impl AwakeCustomer {
         Ok(())
     }
 
-    /// Reserves a place under an entry cap, and returns whether one was free. If the catalog does not respond, the input is
-    /// rejected for a retry: admitting it could exceed the cap, and a receipt would be final.
+    /// Reserves a place under an entry cap, and returns whether one was free. If the catalog does
+    /// not respond, the input is rejected for a retry: admitting the customer could exceed the cap,
+    /// and a refusal could not be undone.
     async fn reserve(&self, wanted: &Reservation) -> Result<bool, Reply> {
         let (journey, total) = (&wanted.journey, wanted.total.as_ref());
         let reservation = stored::EntryReservation {

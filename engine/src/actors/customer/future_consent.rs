@@ -39,7 +39,8 @@ impl AwakeCustomer {
         Some(CorrectedTime { time, note })
     }
 
-    /// Dates new consent by the node's clock if the shard's time is in the future.
+    /// Dates new consent by the node's clock if a wrong clock has pushed the shard's time into the
+    /// future.
     pub(super) fn date_new_consent(&self, changes: &mut Changes) {
         if let Some(given) = changes.change.attributes.get_mut(RESUBSCRIBED_AT)
             && self.future_consent(&changes.customer).is_some()
@@ -51,7 +52,8 @@ impl AwakeCustomer {
         }
     }
 
-    /// Backdates future consent in the result of a merge. The history that could date it may be on another shard.
+    /// Gives future-dated consent in a merged customer an unknown time. The history that could
+    /// provide a better estimate may be on another shard.
     pub(super) fn backdate_merged_consent(&self, customer: &mut Customer) {
         if self.future_consent(customer).is_some() {
             let dated = consent::given_between(UNKNOWN_TIME, self.context.env.clock.now());
@@ -125,7 +127,7 @@ impl AwakeCustomer {
         Ok(draft)
     }
 
-    /// Backdates the record's consent, and leaves its other times to a repair.
+    /// Backdates the record's consent only. Its other future times are left to `repair_time`.
     pub(super) async fn backdate_consent(&mut self) -> Result<Response, Reply> {
         let record = self.caught_up(true).await?;
         if self.is_vacant || self.future_consent(&record.customer).is_none() {

@@ -1,7 +1,9 @@
-//! Imported history: fires a customer's replay timers before their next input, and after their last imported signal.
+//! Fires the timers that become overdue while a customer's history is imported: before each input,
+//! and after the last imported signal.
 //!
-//! Each timer is a decision of its own in the customer's chain, so no later decision is applied without it. The last signal
-//! is acknowledged only after all of them: if the owner dies first, the sender repeats it, and the duplicate finishes the job.
+//! Each timer is a separate decision, and no later decision is applied without it. The last signal
+//! is acknowledged only after all timers have fired. If the owner dies first, the sender repeats
+//! that signal, and handling the duplicate fires the rest.
 
 use super::draft::Response;
 use super::{AwakeCustomer, Fault};
@@ -30,7 +32,8 @@ impl AwakeCustomer {
                 request.reply(reply);
             }
         });
-        // A rejected signal may be sent again, so the timers keep waiting for it.
+        // If the signal was rejected, leave the timers alone: it may be resent, and must come
+        // first.
         if self.decide(signal).await? {
             let response = self.take_turn(&end.input, turn::Input::EndHistory).await;
             self.respond(end, response)?;
@@ -38,7 +41,7 @@ impl AwakeCustomer {
         Ok(())
     }
 
-    /// Takes and proposes the turns that are overdue.
+    /// Fires the overdue timers and releases the queued inputs, proposing one decision for each.
     pub(super) async fn replay(&mut self, mut replay: Replay) -> Result<(), Reply> {
         for taken in 1.. {
             let Some(overdue) = replay.next(self.unsettled(), self.now()) else {

@@ -36,7 +36,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 impl AwakeCustomer {
-    /// Handles a request that is addressed to this very record: a step of a merge, an erasure or an item of a batch.
+    /// Handles a request that targets this specific record, even if it has been merged: a merge
+    /// step, an erasure or a batch item.
     pub(super) async fn record_step(
         &mut self,
         sent: &Arc<Input>,
@@ -122,7 +123,8 @@ impl AwakeCustomer {
         Ok(match look {
             Lookup::Nobody => false,
             Lookup::Here(bucket) => bucket.iter().any(|record| record.last == Some(last)),
-            // The next request reads the evicted record, which the next decision must bring back.
+            // An evicted record is current only if this customer has loaded it from disk. Otherwise
+            // the next request loads it.
             Lookup::Evicted { .. } => self.returning.is_some(),
         })
     }
@@ -155,7 +157,8 @@ impl AwakeCustomer {
             return Ok(Answer::No.into());
         }
         if freeze.claim {
-            // A claim requires that no record exists. `known` also covers evicted records and tombstones.
+            // A claim (the shortcut for linking a new identifier) requires that no record exists.
+            // `known` is also set for evicted records and tombstones.
             if self.known.is_some() || !self.context.has(Feature::Claims) {
                 return Ok(Answer::No.into());
             }
@@ -184,8 +187,9 @@ impl AwakeCustomer {
         if record.linking.revision > expected {
             return Ok(Answer::No.into());
         }
-        // A record's revision is lower than expected only after a restore from an inconsistent backup. It cannot be changed
-        // while the record is frozen.
+        // A record's revision is lower than expected only after a restore from an inconsistent
+        // backup. Declining the offer would change the revision, which a frozen record must keep,
+        // so ask for a retry.
         if record.linking.revision < expected && record.linking.is_frozen() {
             return Ok(Answer::Busy.into());
         }
@@ -207,7 +211,7 @@ impl AwakeCustomer {
         if fits {
             self.session.not_before(theirs.last_at);
             let merged = || self.merge(record.clone(), &theirs, merge, freeze, offer);
-            // A merge that the rules cannot decide is declined, so that the other record does not stay frozen.
+            // If merging fails or panics, decline the offer, so that the other record is unfrozen.
             match catch_unwind(AssertUnwindSafe(merged)) {
                 Ok(Ok(Some(response))) => return Ok(response),
                 Ok(Ok(None)) => {
@@ -220,7 +224,8 @@ impl AwakeCustomer {
         self.take(record, link_step::Step::Decline(expected), "")
     }
 
-    /// Drafts the adoption of an offer; `None` if the decision would be too large, or needs a version that is unknown here.
+    /// Drafts the decision that merges `theirs` into this record. Returns `None` if it would be too
+    /// large, or needs a journey version that this node does not have.
     fn merge(
         &self,
         record: CustomerState,
@@ -242,7 +247,7 @@ impl AwakeCustomer {
         let stored_link = link_to(&link);
         let mut customer = (*record.customer).clone();
         let both = record.executions.iter().chain(&theirs.executions);
-        // A broadcast's email that the relay may be receiving counts as sent.
+        // Treat a broadcast email that is being handed to the relay as already sent.
         let is_being_sent = |execution: &Execution| {
             let id = execution.id(&self.me.workspace).to_string();
             broadcast::of_journey(&execution.journey).is_some()
@@ -270,8 +275,8 @@ impl AwakeCustomer {
         self.backdate_merged_consent(&mut customer);
         let is_quiet = merge.is_quiet(freeze.occurred.map(Time));
         (catalog.audiences).merge(&mut customer, &theirs.customer, is_quiet, at);
-        // This node may not have a new journey version yet. Without the version, a competing run can neither end nor inherit
-        // the other's state.
+        // When both customers are in the same journey, one execution ends and the other inherits
+        // its state. That needs their journey versions, which this node may not have yet.
         let mut contested = both
             .clone()
             .filter(|e| !e.is_ended() && adopted.superseded.iter().any(|s| s.journey == e.journey));
@@ -368,7 +373,8 @@ impl AwakeCustomer {
         Ok(response)
     }
 
-    /// Records the result of an attempt that began at another record, or says where its execution went.
+    /// Records the result of an action attempt that started before a merge moved its execution
+    /// here. If the execution has moved again, replies with its new record.
     async fn forwarded(
         &mut self,
         record: &CustomerState,
@@ -394,7 +400,7 @@ impl AwakeCustomer {
     }
 }
 
-/// Explains why a record's state cannot be offered to another.
+/// Why this record cannot be merged into another, if it cannot.
 fn unmergeable(record: &CustomerState) -> Option<String> {
     let key = &record.customer.key;
     if !record.quarantined.is_empty() {

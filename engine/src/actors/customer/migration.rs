@@ -39,7 +39,8 @@ impl AwakeCustomer {
     ) -> Result<MigrationTarget, Reply> {
         let to = migration.to;
         let journey = context.workspace.journeys.get(&execution.journey);
-        // The version was checked when the command was accepted, so this shard has not received it yet.
+        // The version existed when the command was accepted. If it is missing here, this shard's
+        // catalog is only behind, so ask for a retry.
         let version = journey.and_then(|journey| journey.versions.get(&to));
         let version = version.ok_or(try_again("catalog"))?;
         let compiled = match &version.compiled {
@@ -79,7 +80,8 @@ impl AwakeCustomer {
         backfill.finish().map_err(|why| Reply::Refused(why.text))
     }
 
-    /// Reads the part of an adopted execution's timeline that stayed at the records through which it has passed.
+    /// For an execution that merges have moved, reads the earlier parts of its timeline from the
+    /// records that it used to belong to.
     async fn fill_from_merged(
         &self,
         backfill: &mut Backfill,

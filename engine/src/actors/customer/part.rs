@@ -1,4 +1,5 @@
-//! Gets one execution's part of a decision by finding or starting its actor, unless the execution has no use for the input.
+//! Asks one execution's actor for its part of a decision, starting the actor if necessary. A signal
+//! that cannot match in the current stage bypasses the actor.
 
 use super::{AwakeCustomer, StartExecution, migration, quota};
 use crate::actors::execution::{Decide, Decided, Recovery};
@@ -135,7 +136,7 @@ impl AwakeCustomer {
             recovery: Recovery::Attempt(1),
             reply: tx,
         };
-        // An actor that has stopped drops the sender.
+        // If the actor has stopped, the message is dropped and `rx` fails below.
         let _ = self.executions[place].1.cast(decide);
         let Ok(answer) = rx.await else {
             return until_dropped().await;
@@ -163,8 +164,8 @@ impl AwakeCustomer {
     }
 }
 
-/// Waits for the leadership to end, once the shard's actor has stopped. If the turn ended first, the customer's next request
-/// could overtake this one.
+/// Never completes. Used when the shard's actor has stopped and the turn is about to be dropped
+/// with its leadership. Returning instead would let the customer's next request overtake this one.
 fn until_dropped<T>() -> impl Future<Output = T> {
     std::future::pending()
 }

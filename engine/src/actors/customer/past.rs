@@ -1,4 +1,5 @@
-//! Reads the customer's [past](crate::past) for their own decisions, and for the customer that they were merged into.
+//! Reads a customer's [earlier signals](crate::past), either for its own decisions or on behalf of
+//! the customer that it was merged into.
 
 use super::AwakeCustomer;
 use crate::convert::linking::{packed_from, packed_to};
@@ -51,7 +52,7 @@ impl AwakeCustomer {
         Ok(self.read_all(reading, &record).await?.collector.found)
     }
 
-    /// Answers another record's request for this one's signals.
+    /// Returns a page of this record's signals to the customer that it was merged into.
     pub(super) async fn past(&self, request: stored::PastRequest) -> Result<Answer, Reply> {
         if self.living().is_none() {
             return Ok(Answer::Past(stored::PastPage::default()));
@@ -71,7 +72,8 @@ impl AwakeCustomer {
             .freeze
             .as_ref()
             .and_then(|freeze| freeze.into.as_ref());
-        // Read no history for an offer that will be refused, so that two records never wait for each other.
+        // Read no history for an offer that will be refused. Two records offered to each other
+        // would otherwise deadlock, each waiting for the other's signals.
         if into.is_none_or(|into| into.revision != ours.linking.revision)
             || self.elsewhere().is_some()
         {
@@ -120,7 +122,7 @@ impl AwakeCustomer {
         Ok(())
     }
 
-    /// Adds the signals of a record, and of those that were merged into it, to a fill.
+    /// Feeds `fill` the signals of `record` and of every record that was merged into it.
     pub(super) async fn refill(&self, fill: Fill, record: &CustomerState) -> Result<Fill, Reply> {
         let reading = Reading::for_fill(&self.context, fill, record);
         Ok(self
@@ -152,7 +154,9 @@ impl AwakeCustomer {
             .await
     }
 
-    /// The pending record with the parts that only apply maintains. The caller has waited for its decisions.
+    /// The pending record, with `trace` and `first_index` copied from the committed one. Those
+    /// fields change only when decisions are applied, so the caller must first wait for pending
+    /// decisions.
     pub(super) fn traced_record(&self) -> Result<CustomerState, Reply> {
         let (mut record, bucket) = (self.record(), self.committed().map_err(Reply::internal)?);
         if let Some(committed) = customer_of(&bucket, &self.me.workspace, &self.me.key) {

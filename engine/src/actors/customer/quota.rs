@@ -1,7 +1,8 @@
-//! Applies the quota of moves. Once it is used up, signals and timers wait in their executions' queues, as during a hold.
+//! Enforces the daily quota of transitions. Once it is used up, signals and timers wait in their
+//! executions' queues, as during a hold.
 //!
-//! Entries, commands and action results never wait, because only the queue is certain to be resumed after a restart.
-//! Imported history is exempt.
+//! Entries, commands and action results never wait: they cannot be stored in an execution's queue,
+//! so a restart could lose them. Imported history is exempt.
 
 use super::AwakeCustomer;
 use crate::catalog::WorkspaceView;
@@ -48,7 +49,8 @@ pub(super) fn explain_waiting(workspace: &WorkspaceView, input: &Input, changes:
 }
 
 impl AwakeCustomer {
-    /// Rejects a signal that would be lost in an execution's quota backlog, so that its sender retries it.
+    /// Rejects a signal that cannot safely queue behind the inputs that the quota has delayed, for
+    /// example because the queue is full. The sender then retries it.
     pub(super) fn check_backlog(
         &mut self,
         workspace: &WorkspaceView,
@@ -71,7 +73,8 @@ impl AwakeCustomer {
             let execution = known.execution(journey, instance.as_deref(), run);
             execution.filter(|execution| owes_release(execution) && !is_held)
         };
-        // The rest of a batch must not overtake a signal that was rejected.
+        // After one rejection, reject this customer's later signals too until the queue drains.
+        // They would otherwise overtake the retry of the rejected signal.
         if let Some(key) = &self.backlogged
             && signal.source != OWN_SOURCE
         {
@@ -100,7 +103,8 @@ impl AwakeCustomer {
                         matches!(live.reentry, Reentry::AfterExit { .. })
                             && live.entry.iter().any(|rule| rule.on.contains(&signal.kind))
                     });
-            // The queue ends with its execution, so it cannot keep a signal that should start the next run.
+            // If the queued inputs will end the execution, this signal should start the next run.
+            // It cannot be queued, because the queue is discarded when the execution ends.
             let starts_next_run = may_enter_again
                 && workspace
                     .version(journey, *version)

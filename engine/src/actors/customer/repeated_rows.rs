@@ -1,4 +1,5 @@
-//! Recognises an imported row for as long as any of the customer's records retains its first copy.
+//! Detects duplicates of imported rows, for as long as the original is in the history of the
+//! customer or of a record merged into it.
 //!
 //! The receipt index covers only one record and the deduplication window. [`old_ids`] finds older IDs.
 
@@ -21,7 +22,7 @@ pub(super) struct KnownRows {
     empty: Vec<(Identifier, u64)>,
 }
 
-/// The signal of an input that is a row of imported history.
+/// Returns the input's signal if it is a row of imported history.
 pub(super) fn row_of(input: &Input) -> Option<&v1::Signal> {
     match input {
         Input::Signal { sent, .. }
@@ -34,7 +35,8 @@ pub(super) fn row_of(input: &Input) -> Option<&v1::Signal> {
 }
 
 impl AwakeCustomer {
-    /// The receipt for a row that repeats a signal which this record's receipt index does not have.
+    /// If `row` is a duplicate, returns the original's receipt. Searches where the receipt index
+    /// does not reach: this record's older history, and the records merged into it.
     pub(super) async fn repeated_row(
         &mut self,
         row: &v1::Signal,
@@ -73,7 +75,8 @@ impl AwakeCustomer {
         Ok(None)
     }
 
-    /// Responds to a request from the customer that this record was merged into.
+    /// Looks up the original of an imported row, on behalf of the customer that this record was
+    /// merged into.
     pub(super) async fn first_copy(
         &mut self,
         wanted: &stored::FirstCopyRequest,

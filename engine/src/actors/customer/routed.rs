@@ -1,4 +1,5 @@
-//! In a workspace that links identifiers, turns away the inputs that this record must not decide.
+//! Redirects inputs in a workspace that links identifiers: when this record is frozen or merged, or
+//! a signal has identifiers that must be linked first.
 
 use super::{AwakeCustomer, Fault};
 use crate::linking::record::RecordState;
@@ -12,7 +13,7 @@ use sojourn_journey::signal::Signal;
 use std::sync::Arc;
 
 impl AwakeCustomer {
-    /// The reply to a signal, command or timer that this record must not decide.
+    /// The reply that sends an input back to the router, or `None` if this record can decide it.
     pub(super) fn diversion(&self, input: &Input) -> Option<Reply> {
         match input {
             Input::Signal {
@@ -26,7 +27,8 @@ impl AwakeCustomer {
     /// Sends the reply from [`Self::diversion`], unless the request is a duplicate and gets its original receipt.
     pub(super) fn divert(&mut self, request: Request, reply: Reply) -> Result<(), Fault> {
         match (self.unless_repeated(request)?, &reply) {
-            // This reply needs no leadership check: if the record exists by now, it checks the offer and the signal again.
+            // Skip the leadership check. Even if a newer owner has created the record, a stale
+            // reply is harmless: that owner validates the merge offer and the signal that follow.
             (Some(request), Reply::Link(Answer::Unlinked(_))) if self.known.is_none() => {
                 request.reply(reply);
             }
@@ -72,7 +74,8 @@ impl AwakeCustomer {
         (!has_all || !has_claimed).then(|| Reply::Link(Answer::Unlinked(self.for_claims())))
     }
 
-    /// The state for which a router may claim identifiers, or `None` if it must merge them in the general way.
+    /// The state that a router needs to link new identifiers by a [claim](crate::linking::claim),
+    /// or `None` if it must use the full merge protocol.
     fn for_claims(&self) -> Option<Resolved> {
         let resolved = self.resolved();
         // Report only a committed revision. A stale revision merely gets the claim declined, but an uncommitted number could

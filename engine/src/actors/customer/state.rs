@@ -28,22 +28,24 @@ pub(super) enum Unread {
     Woken,
     /// The record is not in memory.
     Evicted,
-    /// This decision evicts the record, which must then be reloaded because the pending state lacks the fields that apply
-    /// maintains.
+    /// This decision evicts the record. Afterwards the record must be reloaded from disk, because
+    /// the pending state lacks fields such as the trace.
     Left(DecisionId),
-    /// The record is unknown until this decision, which was made on a discarded pending state, is applied or ignored.
+    /// The record must be reloaded once this decision has been applied or ignored, because the
+    /// pending state does not reflect its result.
     Until(DecisionId),
 }
 
 impl AwakeCustomer {
-    /// Starts the pending state from the committed one, if that is necessary.
+    /// Loads the pending state from the committed record, unless it is already loaded.
     pub(super) async fn load(&mut self) -> Result<(), Reply> {
         if matches!(self.unread, Unread::Woken) {
             self.unread = self.wake().map_err(Reply::internal)?;
         }
         match self.unread {
             Unread::No | Unread::Woken => return Ok(()),
-            // While the eviction is pending, the next decision finds no customer and is made again.
+            // Don't wait for the eviction. If it takes effect, the next decision is ignored because
+            // the record is no longer in memory, and its request is decided again.
             Unread::Left(by) if self.context.pending.waits(by) => return Ok(()),
             Unread::Until(before) => self.await_decision(Some(before)).await,
             Unread::Left(_) | Unread::Evicted => {}
@@ -55,7 +57,8 @@ impl AwakeCustomer {
         Ok(())
     }
 
-    /// Takes the committed state, if it is in memory and no earlier decision can still change it.
+    /// Loads the committed record if it is in memory and no pending decision can still change it.
+    /// Otherwise returns the reason why it has yet to be read.
     fn wake(&mut self) -> Result<Unread, Unreadable> {
         // Check for pending decisions before reading the state, so that a decision applied in between is not missed.
         let before = self.context.pending.last_of(self.me.hash);
@@ -142,7 +145,7 @@ impl AwakeCustomer {
         Ok(None)
     }
 
-    /// The hash by which a repetition of an input is recognised.
+    /// The input's deduplication key, if it has one.
     pub(super) fn id_of(&self, input: &Input) -> Option<u128> {
         match input {
             Input::Signal { sent, .. } => match sent.history() {
@@ -158,7 +161,8 @@ impl AwakeCustomer {
         }
     }
 
-    /// The receipt for a repetition, if a decision with this ID has been applied.
+    /// The receipt for a duplicate, if an input with this deduplication key has already been
+    /// applied.
     pub(super) fn first_receipt(
         &self,
         id: u128,
@@ -204,7 +208,7 @@ impl AwakeCustomer {
     }
 }
 
-/// The record of a key that has had no decision.
+/// An empty record, for a customer that does not exist yet.
 pub(super) fn blank(who: &CustomerKey) -> CustomerState {
     CustomerState::new(who.workspace.to_string(), Customer::new(who.key.clone()), 0)
 }

@@ -1,4 +1,5 @@
-//! The time of a customer's decisions, and its repair.
+//! Chooses the time of a customer's decisions, and repairs times that a wrong clock left in the
+//! future.
 
 use super::AwakeCustomer;
 use super::draft::Response;
@@ -30,7 +31,8 @@ impl AwakeCustomer {
         self.living().map_or(at, |known| at.max(known.last_at))
     }
 
-    /// Brings the record and its executions back to the node's time.
+    /// Moves the future-dated times in the record and its executions back to the node's current
+    /// time.
     pub(super) async fn repair_time(&mut self) -> Result<Response, Reply> {
         let record = self.caught_up(true).await?;
         let now = self.context.env.clock.now();

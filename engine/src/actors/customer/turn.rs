@@ -26,7 +26,8 @@ use sojourn_proto::v1;
 use std::sync::Arc;
 
 impl AwakeCustomer {
-    /// Takes the turn for `input`, after any that are overdue. `sent` is the same input as it is recorded.
+    /// Decides `input`, after firing any timers that an import has left overdue. `sent` is the same
+    /// input in the form that the decision records.
     pub(super) async fn take_turn(
         &mut self,
         sent: &Arc<Input>,
@@ -51,7 +52,7 @@ impl AwakeCustomer {
         }
     }
 
-    /// Takes exactly one turn.
+    /// Decides one input at `moment`, without firing overdue timers or correcting its time.
     pub(super) async fn turn(
         &mut self,
         sent: &Arc<Input>,
@@ -111,14 +112,16 @@ impl AwakeCustomer {
         {
             (self.context).no_match(&self.me.workspace, sent, moment.at, true);
         }
-        // An action's result does not wait for merged records, so a partial fill is not stored. The sweep reads them again.
+        // An action's result is decided even if a merged record's history is unavailable. Don't
+        // store memberships computed from that partial history; the audience sweep recomputes them.
         if matches!(input, turn::Input::ActionResult { .. })
             && fetched.fill.is_some_and(|fill| fill.is_partial)
             && let Some(known) = &self.known
         {
             Arc::make_mut(&mut changes.customer).audiences = known.customer.audiences.clone();
         }
-        // A notice that reached no journey is not recorded, and a signal that has waited was recorded on arrival.
+        // Record a signal that the turn produced only if it is an audience notice that reached a
+        // journey. A signal that waited to enter a journey was already recorded when it arrived.
         let notice = notice.filter(|_| !changes.parts.is_empty() && !changes.moment.waited);
         let sent = notice.as_ref().unwrap_or(sent);
         Ok(Response::Decision(Draft {
@@ -292,12 +295,13 @@ impl AwakeCustomer {
     }
 }
 
-/// The turn's input for a signal, command or result that the customer has built itself.
+/// Converts an internally built signal, command or action result for the journey rules.
 pub(super) fn turn_input(sent: &Input) -> Result<turn::Input<'_>, Reply> {
     (sent.for_turn()).ok_or_else(|| Reply::internal("the input has no turn"))
 }
 
-/// Rejects a signal that an unreadable journey may need. A receipt would tell the sender not to repeat it.
+/// Rejects a signal that may concern a journey which this build cannot compile. Acknowledging the
+/// signal would lose it, because the sender would not retry.
 fn check_readable(workspace: &WorkspaceView, kind: &str, is_matched: bool) -> Result<(), Reply> {
     let journey = workspace.unreadable_for(kind, is_matched);
     let why = journey.map(|journey| journey.unreadable_message());

@@ -1,4 +1,4 @@
-//! What an execution's actor and its supervisor exchange after a panic.
+//! Recovery from a panic in an execution's actor: retry the input, then put the execution on hold.
 
 use super::{Decide, Decided};
 use sojourn_journey::decide::{Refusal, set_aside};
@@ -27,14 +27,14 @@ impl fmt::Debug for Crash {
 pub enum Recovery {
     /// Decide the input normally. Attempts are numbered from 1.
     Attempt(u8),
-    /// Set the execution aside, and then decide the input as for any held execution.
+    /// Put the execution on hold, and then decide the input as for any held execution.
     Hold,
-    /// Set the execution aside, and only record the input.
+    /// Put the execution on hold, and record the input without evaluating it.
     RecordOnly,
 }
 
 impl Decide {
-    /// Decides the input, or sets the execution aside, depending on the [`Recovery`].
+    /// Decides the input, or puts the execution on hold, depending on the [`Recovery`].
     pub(super) fn answer(&self, state: Option<&Arc<Execution>>) -> Result<Decided, Refusal> {
         let (Some(state), Recovery::Hold | Recovery::RecordOnly) = (state, self.recovery) else {
             crate::bugs::panic_point(format_args!("execution-{}", self.compiled.name));

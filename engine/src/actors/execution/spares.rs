@@ -5,7 +5,7 @@ use super::{Decide, ExecutionActor};
 use parking_lot::Mutex;
 use ractor::{Actor, ActorCell, ActorRef};
 
-/// The source of one leadership's execution actors.
+/// A pool of execution actors, which lasts for one leadership.
 pub struct ExecutionActors {
     supervisor: ActorCell,
     spares: Mutex<Vec<ActorRef<Decide>>>,

@@ -98,7 +98,8 @@ fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
     out.varint(4, events.first().map_or(0, |first| first.number));
     for event in events {
         match &event.what {
-            // A signal can cause this event in all of its customer's executions, so it is written without a copy.
+            // One signal can add this event to every execution of its customer, so encode it
+            // directly instead of allocating a message for each.
             EventKind::Unmatched { kind } => out.nested(5, |out| {
                 out.nested(22, |out| out.bytes(1, kind.as_bytes()));
             }),

@@ -24,8 +24,9 @@ pub async fn run(
     let mut gathered = Vec::new();
     while decided.recv_many(&mut gathered, AT_ONCE).await > 0 {
         let until = Instant::now() + limits::DEADLINE;
-        // The read position belongs to this leadership unless its term has ended: an owner has applied an entry of its own
-        // term, and a later leadership confirms nothing until it has done the same.
+        // A leader confirms reads only after applying an entry of its own term. The returned
+        // position therefore identifies the current leadership, and must match the one that made
+        // the replies.
         let read = group.read_index(until).await;
         let confirmed = match &read {
             Ok(at) => (at.term, at.node) == leader,

@@ -75,7 +75,6 @@ pub trait Remote: Send + Sync {
 
 /// The resources that a shard's actors share.
 pub struct ShardContext {
-    /// The shard's number.
     pub shard: u16,
     pub state: Shared,
     /// The node's history.
@@ -90,9 +89,9 @@ pub struct ShardContext {
     pub remote: Arc<dyn Remote>,
     /// Merges in progress. Used only on the owner.
     pub merges: Merges,
-    /// Scans for the members that batches enrol. Used only on the owner.
+    /// The running scans that list audience members for enrolment batches. Used only on the owner.
     pub(crate) listings: Listings,
-    /// The shard's outgoing attempts.
+    /// Tracks the shard's attempts to deliver actions, and pauses them.
     pub(crate) outlet: Outlet,
     /// How far the shard's owner is behind with timers and actions.
     pub lag: Mutex<Lag>,
@@ -105,7 +104,7 @@ pub struct ShardContext {
     view: RwLock<Arc<View>>,
     pub(in crate::shard) level: ClusterLevel,
     decides_with: watch::Sender<u64>,
-    /// Whether signals are recorded in traces.
+    /// Caches a true result of [`Self::keeps_traces`].
     traces: AtomicBool,
     no_match: AtomicU64,
     sample: Mutex<VecDeque<NoMatch>>,
@@ -126,7 +125,7 @@ pub struct NoMatch {
 const SAMPLE_BYTES: usize = 4 << 10;
 
 impl ShardContext {
-    /// The context of a replica that makes no decisions yet.
+    /// Creates the context of a replica, whether or not it owns the shard.
     pub(crate) fn new(
         machine: &ShardMachine,
         remote: Arc<dyn Remote>,
@@ -186,7 +185,8 @@ impl ShardContext {
         self.level.has(feature)
     }
 
-    /// Whether signals are recorded in traces. A shard that has started to record them never stops.
+    /// Whether each signal is added to its customer's [trace](crate::shard::traces). Once true,
+    /// this stays true.
     pub fn keeps_traces(&self) -> bool {
         if self.traces.load(Ordering::Relaxed) {
             return true;
@@ -196,7 +196,7 @@ impl ShardContext {
         begun
     }
 
-    /// The catalog position that decisions are made with.
+    /// Watches the position of the catalog that decisions are made with.
     pub fn decides_with(&self) -> watch::Receiver<u64> {
         self.decides_with.subscribe()
     }
@@ -221,7 +221,8 @@ impl ShardContext {
         });
     }
 
-    /// Drops a workspace's sampled signals, and the stages read from other shards, after an erasure.
+    /// Drops the cached data that may describe an erased customer: the workspace's sample of
+    /// unmatched signals, and the visited stages read from other shards.
     pub fn forget_sample(&self, workspace: &str) {
         self.sample.lock().retain(|one| one.workspace != workspace);
         self.earlier_stages.forget(workspace);

@@ -19,7 +19,6 @@ pub struct Lateness {
 }
 
 impl Lateness {
-    /// Counts a timer.
     pub fn observe(&mut self, late: Span) {
         let seconds = late.0.max(0) as f64 / 1e6;
         self.counts[LATENESS_BUCKETS.partition_point(|bound| *bound < seconds)] += 1;
@@ -40,7 +39,7 @@ impl Lateness {
 pub struct Lag {
     /// When the earliest timer or retry that has not fired is due. This may be in the future.
     pub first_due: Option<Time>,
-    /// Since when the oldest action of each kind has been ready without a result.
+    /// For each kind of action, the time at which the oldest unfinished one became ready to run.
     pub queued_since: Vec<(ActionKind, Time)>,
     /// The lateness of the timers that have fired since the metrics last collected it.
     pub fired: Lateness,

@@ -1,7 +1,8 @@
-//! Controls when a shard's outgoing attempts may start, and tracks those that have started.
+//! The outlet: a gate through which every attempt to deliver an action must pass. It closes while
+//! the shard is being handed over or sending is paused.
 //!
-//! An attempt is *queued* while it waits for its turn, and can then be recalled without a trace. It is *running* from the
-//! check before sending until its result is committed. A handover or a pause closes the outlet.
+//! An attempt is *queued* while it waits to start, and can then be cancelled without being
+//! recorded. It is *running* from the last check before sending until its result is committed.
 
 use crate::hashing::HashMap;
 use crate::request::{CustomerKey, ExecutionKey};
@@ -36,7 +37,8 @@ struct State {
     results: HashMap<ActionId, KnownResult>,
 }
 
-/// The outgoing attempts of one replica. Its holds and results outlast leaderships.
+/// Tracks one replica's delivery attempts. Holds and uncommitted results survive the end of a
+/// leadership, so that the results can be forwarded to the next owner.
 #[derive(Default)]
 pub struct Outlet {
     state: Mutex<State>,
@@ -44,7 +46,7 @@ pub struct Outlet {
 }
 
 impl Outlet {
-    /// Closes the outlet until a matching [`Outlet::release`].
+    /// Stops new attempts from starting until a matching [`Outlet::release`].
     pub(crate) fn hold(&self) {
         self.state.lock().holds += 1;
         self.notify();
@@ -55,12 +57,12 @@ impl Outlet {
         self.notify();
     }
 
-    /// Announces that the outlet may have opened or closed.
+    /// Wakes the waiting attempts, because sending may have been paused or resumed.
     pub(in crate::shard) fn notify(&self) {
         self.changes.send_replace(());
     }
 
-    /// Changes whenever the outlet may have opened or closed.
+    /// A receiver that is notified whenever sending may have been paused or resumed.
     pub(crate) fn changes(&self) -> watch::Receiver<()> {
         self.changes.subscribe()
     }
@@ -125,7 +127,8 @@ impl ShardContext {
         self.is_open(&self.outlet.state.lock(), workspace)
     }
 
-    /// Runs `start` if a workspace may send. No hold can begin in between.
+    /// Runs `start` if the workspace may send. The lock is held throughout, so a handover cannot
+    /// stop sending between the check and `start`.
     pub fn if_sending<T>(&self, workspace: &str, start: impl FnOnce() -> T) -> Option<T> {
         let state = self.outlet.state.lock();
         self.is_open(&state, workspace).then(start)
@@ -135,7 +138,7 @@ impl ShardContext {
     pub(crate) async fn start_attempt(&self, action: &ActionId) {
         let mut changes = self.outlet.changes();
         while !self.try_start(action) {
-            // The outlet keeps the sender alive.
+            // This cannot fail, because `self.outlet` owns the sender.
             let _ = changes.changed().await;
         }
     }
@@ -153,7 +156,8 @@ impl ShardContext {
         *phase == Phase::Running
     }
 
-    /// Returns if the outlet closes while an attempt is still queued. Poll it in the attempt's own task.
+    /// Completes if sending is paused before the attempt has started, so that the caller can cancel
+    /// it. Poll this in the attempt's own task, so that the attempt cannot start concurrently.
     pub(crate) async fn recalled(&self, action: &ActionId) {
         let mut changes = self.outlet.changes();
         while self.may_send(&action.0.workspace) || self.outlet.is_running(action) {

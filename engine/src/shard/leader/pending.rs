@@ -1,4 +1,6 @@
-//! In-flight decisions and their waiters. Each is answered by apply, or else as *unknown*.
+//! Tracks decisions that have not been applied yet, and the requests that wait for them. A request
+//! gets its receipt when its decision is applied, or `Reply::Unknown` if the outcome is not known
+//! in time.
 
 use crate::hashing::HashMap;
 use crate::request::{Reply, Request};
@@ -31,7 +33,8 @@ struct Waiter {
     proposed: bool,
 }
 
-/// Sends a reply once its leadership, which may have ended, is confirmed.
+/// Queues a reply until a quorum confirms that this node still leads. Internal requests are
+/// answered at once.
 fn answer_confirmed(request: Request, reply: Reply, confirm: &Confirm) {
     if !request.input.is_from_outside() {
         return request.reply(reply);
@@ -59,7 +62,8 @@ impl Waiter {
     }
 }
 
-/// The decisions in flight, by their entry's epoch and number.
+/// The decisions of each proposed log entry, keyed by the leadership's epoch and the entry's
+/// sequence number.
 type Entries = HashMap<(u64, u64), Vec<Arc<Decision>>>;
 
 /// The waiters, indexed by decision and by customer.
@@ -101,7 +105,7 @@ pub struct Pending {
 }
 
 impl Pending {
-    /// Ignored decisions' requests go to `again`.
+    /// Sets the channel that receives the requests of ignored decisions, to be decided again.
     pub fn decide_again_by(&self, again: mpsc::UnboundedSender<(DecisionId, Request)>) {
         *self.again.lock() = Some(again);
     }
@@ -156,8 +160,9 @@ impl Pending {
         Some(fate)
     }
 
-    /// Sends a reply that has no decision of its own but may depend on a pending one, once that is applied and the
-    /// leadership is confirmed. Otherwise the request is rerouted, since nothing was proposed for it.
+    /// Sends a reply that was computed from pending state, once the decision `id` has been applied
+    /// and the leadership is confirmed. If either fails, the request is retried, which is safe
+    /// because nothing was proposed for it.
     pub fn answer_after(
         &self,
         id: Option<DecisionId>,

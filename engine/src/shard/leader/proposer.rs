@@ -24,9 +24,11 @@ const TURNS: usize = 8;
 /// An entry with this many decisions is not delayed to collect more.
 const ENOUGH: usize = 32;
 
-/// How long to delay the next entry after one with this many `decisions`. Callers that just got a response send again in
-/// that time, and so share an entry with the waiting ones instead of alternating with them. There is no delay with few
-/// callers or a fast group.
+/// How long to delay the next log entry, given the size and commit time of the last one.
+///
+/// The callers that were just answered send their next requests during the delay, and share an
+/// entry with the callers already waiting. Without it, the two groups would alternate in half-full
+/// entries. There is no delay if callers are few or commits are fast.
 fn commit_delay(decisions: usize, took: Duration) -> Duration {
     if decisions >= 4 && took > Duration::from_millis(4) {
         (took / 2).min(Duration::from_millis(10))

@@ -1,4 +1,5 @@
-//! After an upgrade, has every replica adopt the owner's counts by transition. `journey/src/reports/tally/agreed.rs` explains why.
+//! After an upgrade, replaces every replica's per-transition counts with the owner's, so that they
+//! agree. `journey/src/reports/tally/agreed.rs` explains why they can differ.
 
 use crate::convert::tally::tally_to;
 use crate::shard::context::ShardContext;
@@ -11,7 +12,7 @@ use std::time::Duration;
 /// How long to wait for decisions that were made below level 8 to be applied, and before repeating a failed proposal.
 const PAUSE: Duration = Duration::from_secs(1);
 
-/// Runs while this node owns the shard.
+/// Proposes the owner's counts and then waits forever, until the end of the leadership cancels it.
 pub(crate) async fn run(context: &ShardContext, group: &Group) {
     context.level.wait_for(Feature::MessageCounts).await;
     let unsettled = || context.state.lock().counters.next_unsettled();

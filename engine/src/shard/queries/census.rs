@@ -22,7 +22,7 @@ const FAILED_ATTEMPTS: u32 = 3;
 /// Buckets scanned under one lock.
 const SCAN: usize = 128;
 
-/// Something that is counted.
+/// A condition that alerts count.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Finding {
     /// An active execution that is past its stage's `stalled_after`.
@@ -40,7 +40,7 @@ pub enum Target {
     Endpoint(String),
     /// The email relay.
     Relay,
-    /// Elsewhere, by the name of the action's kind.
+    /// Any other destination, identified by the action's kind.
     Other(&'static str),
 }
 
@@ -54,10 +54,10 @@ impl Target {
     }
 }
 
-/// A finding and its workspace.
+/// A workspace and a finding in it.
 pub type Key = (String, Finding);
 
-/// The counts of one replica.
+/// One replica's count of each [`Finding`].
 #[derive(Debug, Default)]
 pub struct Census {
     /// The highest customer hash that has been scanned.
@@ -71,7 +71,8 @@ impl Census {
         Some(hash) <= self.scanned
     }
 
-    /// Reports the change of a covered bucket, as its [`findings`] before and after.
+    /// Updates the counts after a change to a bucket that has already been scanned, given its
+    /// [`findings`] before and after.
     pub(crate) fn replace(&mut self, before: Vec<Key>, after: Vec<Key>) {
         if before == after {
             return;
@@ -90,7 +91,7 @@ impl Census {
     }
 }
 
-/// What a bucket contributes to the counts.
+/// One key for each stalled execution and each failing or waiting action in a bucket.
 pub(crate) fn findings(bucket: &Bucket) -> Vec<Key> {
     let mut found = Vec::new();
     for customer in bucket {

@@ -34,14 +34,11 @@ pub struct Standing<Text> {
     pub version: u32,
     /// The current stage.
     pub stage: Text,
-    /// The outcome, or the empty text.
+    /// The outcome, or an empty string if there is none.
     pub outcome: Text,
     pub status: Status,
-    /// Whether the execution has an incident.
     pub incident: bool,
-    /// Whether the execution is overdue.
     pub overdue: bool,
-    /// Whether the execution is stalled.
     pub stalled: bool,
 }
 
@@ -164,7 +161,8 @@ impl Criteria {
             && (moved.is_empty() || stages.windows(2).any(is_one))
     }
 
-    /// Whether the customer's record is needed, for [`Criteria::customer`] or for the marks of batches.
+    /// Whether the customer's record is needed, for [`Criteria::customer`] or for the filter by
+    /// batch.
     pub fn needs_customer(&self, e: &Execution) -> bool {
         !self.selects_key(e) || self.reads_record()
     }

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 #[derive(Default)]
 pub struct Journals(BTreeMap<String, Journal>);
 
-/// The hashes of a workspace's most recent decisions.
+/// The customer hashes of a workspace's most recent decisions, oldest first.
 pub(in crate::shard) struct Journal {
     /// Random, so that a cursor is never valid on another replica or after a restart.
     pub id: u64,
@@ -27,7 +27,8 @@ impl Journals {
         }
     }
 
-    /// Notes an erasure, which doesn't name its workspace.
+    /// Notes an erasure in every journal, because the erasure's decision doesn't name its
+    /// workspace.
     pub fn record_everywhere(&mut self, hash: u64) {
         self.0.values_mut().for_each(|journal| journal.push(hash));
     }

@@ -21,7 +21,6 @@ use std::sync::Arc;
 
 /// Read access to one replica of a shard.
 pub trait Replica {
-    /// The shard's number.
     fn shard(&self) -> u16;
     fn state(&self) -> &Shared;
     /// The node's history.
@@ -30,10 +29,10 @@ pub trait Replica {
 
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    /// The state in memory.
+    /// The state in memory cannot be decoded.
     #[error(transparent)]
     State(#[from] Unreadable),
-    /// The history on disk.
+    /// The history on disk cannot be read.
     #[error(transparent)]
     History(#[from] Damaged),
     /// A signal has a receipt, but its record is missing.
@@ -83,12 +82,14 @@ fn lost(replica: &impl Replica, lost: ReadError) -> ReadError {
     }
 }
 
-/// The customers of a hash, with their packed bytes if they are evicted.
+/// Reads the customers with this hash. If they are evicted, reads them from history and also
+/// returns their packed bytes.
 pub fn bucket(
     replica: &impl Replica,
     hash: u64,
 ) -> Result<(Arc<Bucket>, Option<Bytes>), ReadError> {
-    // The customers may be reloaded and evicted again between the lookup and the read.
+    // Retry, because the customers may be reloaded and evicted again between the lookup and the
+    // disk read.
     for _ in 0..3 {
         let (slot, waiting) = {
             let state = replica.state().lock();
@@ -118,7 +119,6 @@ pub fn bucket(
 /// A decision from history, with its log index.
 pub struct Found {
     pub decision: Decision,
-    /// Log index.
     pub index: u64,
     /// A hash of the input's content.
     pub content: u64,
@@ -176,7 +176,8 @@ pub fn first_answer(
             }));
         }
     }
-    // Receipts expire by whole days, so they can outlive history with a short retention.
+    // The record has expired, so treat the input as new. Receipts expire a whole day at a time, and
+    // can outlive their records if the retention period is short.
     if bucket(replica, customer)?
         .0
         .first()
@@ -382,7 +383,7 @@ fn replayed(
     Ok(Execution::replay(&events).map(Arc::new))
 }
 
-/// The ended runs of one journey and instance that are searched for an adopted execution.
+/// The maximum number of ended runs to search for an execution that arrived in a merge.
 const ENDED_OF_SLOT: usize = 100_000;
 
 /// Finds one of this customer's executions by ID.
@@ -397,7 +398,8 @@ pub fn by_id(
         if let Some(execution) = customer.execution_by_id(id) {
             return Ok(Some(execution.clone()));
         }
-        // An adopted execution is indexed under the run number that it got here.
+        // A merge gives an execution a new run number but keeps its ID. The index uses the new
+        // number, so search all runs of the journey and instance.
         let hash = customer_hash(&customer.workspace, &customer.customer.key);
         let (first, last) = ((hash, id.slot, 0), (hash, id.slot, u32::MAX));
         let mut indexed = ended(replica, first, last, ENDED_OF_SLOT)?.into_iter();

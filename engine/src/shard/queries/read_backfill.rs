@@ -1,4 +1,5 @@
-//! Reads an execution's timeline into the backfill of a migration.
+//! Reads an execution's timeline for a migration, to compute the values that the new version takes
+//! from earlier signals.
 
 use crate::convert::Unreadable;
 use crate::convert::event::event_from_stored;

@@ -11,7 +11,8 @@ use sojourn_journey::signal::Identifier;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-/// Whether the state in memory shows that an identifier leads to no other record.
+/// Whether an identifier is known not to have been merged into another customer. Returns false for
+/// an evicted record rather than read the disk.
 ///
 /// # Errors
 /// The record cannot be read.

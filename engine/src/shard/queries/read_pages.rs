@@ -17,17 +17,18 @@ use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Instant;
 
-/// The number of unread customers, and also of changes, to take under one lock.
+/// The maximum number of unread customers, and of changed customers, to copy each time the shard's
+/// lock is held.
 const BATCH: usize = 512;
 
 /// One page of results, by customer hash.
 pub(crate) struct Page<T> {
     pub records: BTreeMap<u64, T>,
-    /// The page without its contents.
+    /// The page's log position and cursor.
     pub header: v1::ShardTraces,
 }
 
-/// A snapshot of the customers of one hash, taken with their batch.
+/// A snapshot of one bucket and its buffered history, copied under the shard's lock.
 pub(crate) struct Taken {
     pub hash: u64,
     pub slot: Slot,
@@ -41,7 +42,7 @@ pub(crate) struct Taken {
     before: v1::TraceCursor,
 }
 
-/// What the customers of one batch share.
+/// The context for reading one batch of customers.
 pub(crate) struct Pass<'a> {
     /// The log index at which the batch was taken.
     applied: u64,
@@ -146,7 +147,8 @@ pub(crate) fn page<T>(
                     bytes += size;
                     records.insert(taken.hash, record);
                 }
-                // The customer has returned to memory since, so the journal lists them for a later batch.
+                // The customer was reloaded from disk after the batch was copied. The journal lists
+                // that change, so a later batch reads them.
                 Err(ReadError::Lost { .. }) if taken.has_returned(replica) => page.last = false,
                 Err(error) => return Err(error),
             }
@@ -185,7 +187,7 @@ fn prefetch(replica: &impl Replica, slots: &mut [Taken]) {
     }
 }
 
-/// The slots that were taken under one lock.
+/// The slots that were copied while the shard's lock was held once.
 struct Batch {
     applied: u64,
     cursor: v1::TraceCursor,
@@ -196,7 +198,7 @@ struct Batch {
     slots: Vec<Taken>,
 }
 
-/// Takes the next slots, and brings `types` up to date.
+/// Copies the next changed and unread slots, and appends any new signal type names to `types`.
 fn take_batch(
     replica: &impl Replica,
     workspace: &str,

@@ -1,5 +1,5 @@
-//! Reads the stages that executions have visited at a record, for the filters `visited` and `moved`. Each
-//! customer's result is cached until that customer changes.
+//! Reads the stages that executions have visited from one record's history, for the filters
+//! `visited` and `moved`. Each customer's result is cached until that customer changes.
 
 use crate::convert::Unreadable;
 use crate::convert::value::identifier_from;
@@ -39,19 +39,20 @@ struct StagePath {
     adopted_in: Option<(u32, String)>,
 }
 
-/// The part of an execution's path that its current record has.
+/// The stages that an execution has visited since it came to its current record. Stages from before
+/// a merge are in other records' histories.
 #[derive(Default)]
 pub(in crate::shard) struct StagesHere {
     /// The stages that the execution entered, in order. If it ended outside an end stage, the last item says how.
     pub stages: Vec<String>,
-    /// The number and stage of the visit during which this record adopted the execution. Set once the execution has left
-    /// that stage.
+    /// The number and stage of the visit during which a merge moved the execution to this record.
+    /// Set once the execution has left that stage.
     pub adopted_in: Option<(u32, String)>,
     /// Whether the execution ended at this record.
     pub has_ended: bool,
 }
 
-/// Reads what an execution did at its current record.
+/// Reads the stages that an execution has visited, from its current record's history only.
 pub(in crate::shard) fn stages_here(
     replica: &impl Replica,
     paths: &StagePaths,
@@ -117,7 +118,7 @@ fn read(
         if record.index > applied {
             return Ok(false);
         }
-        // The next checkpoint deletes everything before an expiry.
+        // Ignore the records before an expiry. They remain on disk only until the next checkpoint.
         if record.is_expiry() {
             found.clear();
         }
@@ -138,7 +139,7 @@ fn read(
     Ok(found.into())
 }
 
-/// Adds the moves of one execution that were decided together.
+/// Appends the stages that one execution entered in one decision to its path.
 fn take(
     found: &mut Vec<StagePath>,
     paths: &StagePaths,
@@ -198,7 +199,8 @@ fn take(
         };
         let at = match (place, version) {
             (Some(at), None) => at,
-            // An execution without a start is damaged, which other reads report.
+            // The execution's `Started` event is missing. Skip it here; other reads report the
+            // damage.
             (None, None) => continue,
             (_, Some(_)) => {
                 found.push(new_path());

@@ -1,7 +1,8 @@
 //! Tests the stages that an execution has visited, including those from before a merge.
 //!
-//! History stays where it was written, so an adopted execution's earlier moves are at other records, usually on other
-//! shards. Visits are numbered, which shows how many moves are missing here, and puts the others in order.
+//! A merge moves an execution but not its history, so its earlier transitions are in other records,
+//! usually on other shards. Visit numbers show how many transitions are missing, and put the
+//! fetched ones in order.
 
 use crate::convert::event::status_to;
 use crate::convert::value::identifier_to;
@@ -24,24 +25,25 @@ use tokio::time::{Instant, timeout};
 
 /// Stands for visits whose history was erased or has expired. The parentheses keep it apart from stage names.
 const GAP: &str = "(unknown)";
-/// The timeline entries that are requested at a time.
+/// The page size for reading another record's timeline.
 const PAGE: u32 = 500;
 /// The timeout for reading another record. It is short, because a request or a customer's next signal waits meanwhile.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// The size at which a shard's cache starts afresh, which is about half a million executions.
+/// The size at which a shard's cache is cleared, which is about half a million executions.
 const CACHE_BYTES: usize = 16 << 20;
 
-/// Moves, by the number of the visit that each began.
+/// An execution's transitions, keyed by the number of the visit that each one started.
 type Moves = BTreeMap<u32, v1::event::Moved>;
 
-/// Caches the stages that adopted executions visited at other records, so that a scan that timed out gets further the
-/// next time. They change only when history is erased or expires.
+/// Caches the stages that executions visited before a merge moved them here, so that a scan that
+/// timed out gets further when retried. These stages change only when history is erased or expires.
 #[derive(Default)]
 pub(in crate::shard) struct EarlierStages(Mutex<Cache>);
 
 #[derive(Default)]
 struct Cache {
-    /// Each workspace's paths, by a hash of the execution and its adoption.
+    /// Each workspace's paths, keyed by a hash of the execution's ID and its visit number at the
+    /// merge.
     workspaces: HashMap<String, HashMap<u64, Arc<[String]>>>,
     /// The interned paths. Most executions share a few of them.
     distinct: HashSet<Arc<[String]>>,
@@ -77,8 +79,10 @@ impl Cache {
     }
 }
 
-/// Whether `test` accepts the stages that an execution went through, in order. If it ended outside an end stage, the last
-/// item says how. If `test` accepts the end of a path, it must accept the whole path. `hash` is that of the execution's record.
+/// Whether `test` accepts the stages that an execution went through, in order. If it ended outside
+/// an end stage, the last item says how. Earlier records are read only if `test` rejects the local
+/// stages, so `test` must accept any path whose suffix it accepts. `hash` identifies the
+/// execution's current record.
 ///
 /// This blocks, and may wait for other shards, so call it on one of the runtime's blocking threads.
 ///
@@ -98,7 +102,8 @@ pub fn went(
     let current = || (execution.visit.number, execution.visit.stage.clone());
     let (adopted_in, stage) = here.adopted_in.unwrap_or_else(current);
     stages.insert(0, stage);
-    // An ended execution is adopted if it still has pending or failed actions.
+    // The execution ended before the merge, and was moved only because it had pending or failed
+    // actions. Its end is not in this record's history, so take it from its state.
     if execution.is_ended() && !here.has_ended {
         stages.extend(end(&v1::event::Ended {
             status: status_to(execution.status).into(),
@@ -117,7 +122,8 @@ pub fn went(
     Ok(test(&all))
 }
 
-/// The stages of the visits before the one in which this record adopted the execution.
+/// The stages that the execution visited before visit `adopted_in`, during which a merge moved it
+/// to this record.
 fn earlier(
     context: &ShardContext,
     (workspace, hash): (&str, u64),
@@ -139,7 +145,7 @@ fn earlier(
         // The customer has just been erased.
         return Ok(Arc::default());
     };
-    // A simulation runs blocking work on the runtime's own thread, which cannot wait.
+    // Simulations run blocking work on the runtime's own thread, where `block_on` is not allowed.
     let (Some(records), Executor::Threads) = (context.remote.records(), &context.env.executor)
     else {
         return Err(ReadError::Elsewhere);
@@ -156,7 +162,8 @@ fn earlier(
         if search.is_complete() {
             return Some(search.moves);
         }
-        // An ended execution stays behind when its customer is merged again, but their links move on.
+        // If this record has itself been merged since, the list of linked records to search is now
+        // at the surviving customer.
         let customer = match record.pointer() {
             None => record.customer.clone(),
             Some(_) => {
@@ -189,7 +196,7 @@ struct Search<'a> {
     records: &'a dyn Records,
     workspace: &'a str,
     id: &'a str,
-    /// The last visit whose move is wanted.
+    /// The number of the last visit to collect.
     last: u32,
     moves: Moves,
 }

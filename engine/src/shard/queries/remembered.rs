@@ -21,7 +21,8 @@ impl Names {
     }
 }
 
-/// A cached value for each customer hash, with the chain hash for which it is valid.
+/// A cached value for each customer hash. Each is stored with a hash of the customer's last
+/// decision ID (`chain`), and is valid only while that is unchanged.
 pub(in crate::shard) struct Remembered<T> {
     customers: HashMap<u64, Known<T>>,
     bytes: usize,

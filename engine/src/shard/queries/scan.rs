@@ -14,7 +14,6 @@ const BATCH: usize = 256;
 /// How much of each record a reader needs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Detail {
-    /// Everything.
     Whole,
     /// The fields that audiences are computed from. Executions, recent messages and archived broadcasts may be missing.
     Activity,
@@ -93,7 +92,8 @@ pub fn buckets(
     })
 }
 
-/// Reads a batch's evicted customers together. If that fails, reading them one by one reports the error.
+/// Reads a batch's evicted customers in one range scan. Errors are ignored, because callers fall
+/// back to single reads, which report them.
 pub(super) fn prefetch<'a>(
     replica: &impl Replica,
     batch: impl Iterator<Item = (u64, &'a Slot)>,

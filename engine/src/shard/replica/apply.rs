@@ -49,14 +49,16 @@ pub fn apply(
     state.journals.record(&decision.workspace, decision.hash);
     let was_evicted = matches!(state.buckets.get(&decision.hash), Some(Slot::Evicted(..)));
     if was_evicted {
-        // The owner could unpack these customers, so a failure means a newer format. The decision must not be skipped.
+        // The owner could decode these bytes, so a failure means that its format is newer. Stop the
+        // replica, because skipping the decision would make it diverge.
         let returned = decision.returned.as_ref().map(|b| unpack(b)).transpose()?;
         if !returned.is_some_and(|bucket| state.come_back(decision.hash, bucket, index)) {
             state.ignored += 1;
             return Ok(Verdict::Ignored);
         }
     } else if decision.is_expiry() {
-        // Another customer with the same hash has already reloaded the bucket.
+        // An expiry is valid only for an evicted bucket, and a decision for another customer with
+        // the same hash has reloaded this one.
         state.ignored += 1;
         return Ok(Verdict::Ignored);
     }
@@ -203,7 +205,7 @@ pub fn apply(
 /// The index entries and hourly counts that a decision produces.
 #[derive(Default)]
 struct Notes<'a> {
-    /// Entries, exits and messages.
+    /// The journey entries, exits and messages to add to the hourly counts.
     occurrences: Vec<Occurrence>,
     /// Executions that ended and leave memory.
     ended: Vec<Arc<Execution>>,
@@ -245,7 +247,8 @@ fn change_customer<'a>(
     outcome: Option<&Outcome>,
     index: u64,
 ) {
-    // A quarantined execution never changes, whatever its events are.
+    // If this replica has quarantined an execution, apply the events instead of taking the owner's
+    // precomputed state, because a quarantined execution must not change.
     let outcome = outcome.filter(|_| to.quarantined.is_empty());
     #[cfg(debug_assertions)]
     let evolved = outcome.is_some().then(|| evolved(to, decision, index));
@@ -281,7 +284,8 @@ fn change_customer<'a>(
         if !is_unmatched && let Some(counted) = counted {
             let before = before.map(|b| &**b);
             counters.count_agreed(&decision.workspace, before, &part.events);
-            // `hourly` is set from feature level 9, where every replica can also count retries after a merge.
+            // `hourly` doubles as the flag for feature level 9, from which retries after a merge
+            // are counted too.
             counters.count_messages(
                 &decision.workspace,
                 before,
@@ -292,7 +296,7 @@ fn change_customer<'a>(
             let occurrences = Occurrence::among(before, &part.events, counted.by_event_time);
             notes.occurrences.extend(occurrences);
         }
-        // A release takes the first queued input.
+        // A release processes the first signal in the execution's queue.
         let waited = match &decision.cause {
             Cause::Release(_) => before.and_then(|e| e.waiting.first().cloned()),
             _ => None,
@@ -347,7 +351,8 @@ fn change_customer<'a>(
     }
 }
 
-/// The earlier state of a command's execution, if that was no longer in memory.
+/// The state of a command's execution before the command. The decision carries it if the execution
+/// had ended and left memory.
 fn left(decision: &Decision) -> Option<Arc<Execution>> {
     let Cause::Command(command) = &decision.cause else {
         return None;

@@ -1,5 +1,6 @@
-//! A shard's replicated state for audiences: the number of members, and the progress of the sweep. Apply also keeps the
-//! owner's queue of records that are due.
+//! A shard's replicated state for audiences: the member counts, and the progress of the *sweep*,
+//! which re-evaluates every record after the definitions change. Also holds the owner's queue of
+//! records whose memberships are due to change with time.
 
 use crate::hashing::HashMap;
 use prost::Message;
@@ -78,7 +79,7 @@ impl AudienceState {
         sweep.definitions == definitions && sweep.next.is_none()
     }
 
-    /// Feeds the state to a hash. Without audiences, it adds nothing.
+    /// Feeds the state to the shard's state hash. A shard without audiences contributes no bytes.
     pub(crate) fn hashed(&self, mut update: impl FnMut(&[u8])) {
         for (workspace, state) in &self.0 {
             update(workspace.as_bytes());
@@ -87,8 +88,9 @@ impl AudienceState {
     }
 }
 
-/// The buckets whose memberships are due soon. Most of them are idle or evicted, so later times are not queued, and the
-/// owner scans for them as it moves the horizon on.
+/// A queue of the buckets whose audience memberships must be re-evaluated soon. To save memory it
+/// holds only times up to `horizon`; the owner scans the shard for more whenever it advances the
+/// horizon.
 #[derive(Default)]
 pub struct DueRecords {
     /// Times after this are ignored; `None` unless this node owns the shard.
@@ -108,7 +110,7 @@ impl DueRecords {
         }
     }
 
-    /// Whether anything is being queued.
+    /// Whether the queue is in use, which it is only on the owner.
     pub fn is_open(&self) -> bool {
         self.horizon.is_some()
     }

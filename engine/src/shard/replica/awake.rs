@@ -1,7 +1,8 @@
 //! Chooses which of a shard's unpacked buckets to pack next. This is local to a replica, and does not affect its hash.
 //!
-//! An unpacked bucket takes about ten times the memory of a packed one. An import or a burst of timers uses each bucket
-//! once, so only buckets that are woken again soon after being packed get the full allowance.
+//! An unpacked bucket takes about ten times the memory of a packed one. An import or a burst of
+//! timers uses each bucket once, so only buckets that are woken again soon after being packed may
+//! exceed [`NEW_MAX`].
 
 use crate::recently::Recently;
 use std::collections::VecDeque;
@@ -46,7 +47,7 @@ impl AwakeBuckets {
         Some(hash)
     }
 
-    /// Releases the memory that a load has left behind.
+    /// Frees the capacity left over from peak load.
     pub(in crate::shard) fn shrink(&mut self) {
         self.new.shrink_to_fit();
         self.returned.shrink_to_fit();

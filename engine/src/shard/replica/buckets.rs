@@ -8,7 +8,7 @@ use crate::shard::customer::Slot;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-/// An ordered map from hashes to slots. Each hash is in at most one of its two parts.
+/// An ordered map from customer hashes to slots. A hash is in `sorted` or in `added`, never both.
 #[derive(Default)]
 pub struct Buckets {
     sorted: Vec<(u64, Slot)>,

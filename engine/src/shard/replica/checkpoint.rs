@@ -92,7 +92,7 @@ impl Cut for ShardCut {
         self.history
             .write(self.shard, today, &self.taken, &mark)
             .map_err(|e| e.to_string())?;
-        // Without a confirmed time, nothing is old enough to expire.
+        // If the node's clock cannot be trusted, pass time zero so that nothing expires.
         self.history
             .expire(self.shard, now.unwrap_or_default(), self.keep)
             .map_err(|e| e.to_string())

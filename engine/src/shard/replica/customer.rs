@@ -1,5 +1,5 @@
-//! A replica's state for one customer: the record, decision chain, recent IDs and in-memory executions. `slot` has the
-//! forms in which it is kept.
+//! A replica's state for one customer: the record, the last decision, recent signal IDs and
+//! in-memory executions. The `slot` module packs and evicts it.
 
 mod slot;
 
@@ -96,11 +96,11 @@ pub struct CustomerState {
     pub last_at: Time,
     /// The time of the last activity if the last decision only evicted the record or expired its history, and otherwise 0.
     pub active_at: Time,
-    /// The newest ids, oldest first.
+    /// The deduplication keys of the latest signals and commands, oldest first.
     pub recent: VecDeque<Recent>,
     /// Whether older IDs have been dropped from `recent`.
     pub recent_overflowed: bool,
-    /// Log index of the first record.
+    /// The log index at which the customer's history starts.
     pub first_index: u64,
     /// The part of the history that has [expired by age](crate::expiry).
     pub expired: Option<Box<stored::ExpiredHistory>>,
@@ -112,7 +112,8 @@ pub struct CustomerState {
     pub linking: Record,
     /// When the record was last erased.
     pub erased_at: Option<Time>,
-    /// The cutoff of the retention period that erased the record, and otherwise 0. Newer signals are not refused as late.
+    /// If the record was erased for inactivity, the retention cutoff at that time; otherwise 0.
+    /// Signals that occurred up to the cutoff are refused, and later ones recreate the customer.
     pub late_before: Time,
     /// The customer's [recent messages](crate::shard::send_log); `None` until their first decision at feature level 9.
     pub sends: Option<stored::SendLog>,
@@ -221,7 +222,7 @@ impl CustomerState {
         self.recent.push_back(recent);
     }
 
-    /// The execution of a run that is in memory.
+    /// Finds an execution among those in memory.
     pub fn execution(
         &self,
         journey: &str,
@@ -354,7 +355,7 @@ pub fn due(e: &Execution) -> Option<Time> {
 /// All customers of one 64-bit hash: one, except when two keys collide.
 pub type Bucket = Vec<CustomerState>;
 
-/// The customer of a key, if known.
+/// Finds a customer in a bucket by workspace and key.
 pub fn customer_of<'a>(
     bucket: &'a Bucket,
     workspace: &str,

@@ -32,13 +32,11 @@ use tokio::time::Instant;
 #[derive(Clone, Debug)]
 pub struct WatchedDecision {
     pub shard: u16,
-    /// Log index.
     pub index: u64,
     pub decision: Arc<Decision>,
 }
 
 pub struct ShardMachine {
-    /// The shard's number.
     pub shard: u16,
     pub state: Shared,
     /// The node's history.
@@ -58,11 +56,12 @@ pub struct ShardMachine {
     pub history_full: AtomicBool,
     /// The most recently requested state hashes, with their log indexes.
     pub hashes: watch::Sender<VecDeque<(u64, u128)>>,
-    /// Counts the entries that their leader did not propose, or that followed a later leader's. This must stay 0.
+    /// Counts the log entries that suggest two owners at once: proposed by a node other than their
+    /// leader, or applied after a later leader's entry. This must stay 0.
     pub owner_conflicts: AtomicU64,
     /// The latest changes of consent, for the consent log that is stored with the backups.
     pub consent_journal: Mutex<ShardJournal>,
-    /// The leader of the last entry of decisions: (term, node).
+    /// The term and node of the latest leader whose decisions have been applied.
     led: Mutex<(u64, u64)>,
     /// The state that is being restored. Reads use the previous state until it is complete.
     restoring: Mutex<Option<ShardState>>,
@@ -76,7 +75,7 @@ const WATCH_BACKLOG: usize = 4_096;
 const HASHES: usize = 8;
 
 impl ShardMachine {
-    /// A replica without a state yet.
+    /// Creates a replica with an empty state.
     pub fn new(shard: u16, history: Arc<Store>, keep: Keep, env: ShardEnv) -> ShardMachine {
         ShardMachine {
             shard,
@@ -98,8 +97,9 @@ impl ShardMachine {
         }
     }
 
-    /// Detects history for entries that the log has lost, and whose indexes will be reused. Call this only once the whole
-    /// log has been applied, as it has on the owner.
+    /// Describes the mismatch if history is ahead of the log. That means that the log has lost
+    /// entries, and new entries would reuse their indexes. Call this only once the whole log has
+    /// been applied, as it has on the owner.
     ///
     /// # Errors
     /// History cannot be read.
@@ -109,7 +109,8 @@ impl ShardMachine {
         };
         let here = self.state.lock().last_entry;
         let there = mark.meta.map_or(0, |meta| meta.last_entry);
-        // Also compare the last entries that changed the state, because other kinds of entry may have reused the lost indexes.
+        // Even if the log is long enough, entries such as no-ops may have refilled the lost
+        // indexes. So also compare the index of the last entry that changed the state.
         let (up_to, ends) = if mark.up_to > applied {
             (mark.up_to, applied)
         } else {
@@ -123,7 +124,8 @@ impl ShardMachine {
         }))
     }
 
-    /// Completes an erasure or expiry that came with a snapshot's history, or just before a crash.
+    /// Deletes the history of erasures and expiries that were recorded but not carried out, because
+    /// they arrived with a snapshot or a crash interrupted them.
     fn finish_deletions(&self) -> Result<(), String> {
         if self.history.sound().is_err() {
             return Ok(());
@@ -356,7 +358,8 @@ impl Machine for ShardMachine {
                 // The snapshot arrived without its history, so keep the previous state.
                 return Err(format!("history does not go as far as the snapshot: {why}"));
             }
-            // History is synced before its checkpoint, so it must have lost data. Further writes would hide the gap.
+            // History is always synced before its checkpoint is written, so history that ends
+            // earlier has lost data. Stop writing to it, because new records would hide the gap.
             self.history.mark_corrupt(why);
         }
         self.finish_deletions()?;
@@ -377,7 +380,8 @@ impl Machine for ShardMachine {
         let meta = mark.meta.unwrap_or_default();
         let mut fresh = ShardState {
             history_up_to: mark.up_to,
-            // Records are replayed by customer, so load the type numbers that were assigned in log order.
+            // Signal types are numbered in log order, but a rebuild replays customer by customer.
+            // Load the saved numbering, so that the traces come out the same.
             traces: Traces::from_meta(&meta),
             ..Default::default()
         };
@@ -395,7 +399,8 @@ impl Machine for ShardMachine {
                         .as_ref()
                         .filter(|_| decision.is_expiry() || decision.expires_by_age())
                     {
-                        // The earlier records may have been deleted.
+                        // The records before an expiry may have been deleted. Mark the bucket as
+                        // evicted, so that `apply` loads the state that this decision carries.
                         fresh.put(
                             decision.hash,
                             Slot::Evicted(chain_of_packed(remainder)?, None),
@@ -433,7 +438,7 @@ impl Machine for ShardMachine {
     }
 
     fn history_upto(&self) -> Option<Position> {
-        // Without a valid mark, the whole history is requested again.
+        // If the stored position is missing or unreadable, request the whole history again.
         let mark = self.history.mark(self.shard).ok().flatten()?;
         position_of(self.shard, &mark).ok()
     }

@@ -13,7 +13,8 @@ pub(crate) fn due<'a>(context: &ShardContext, bucket: &'a Bucket) -> Option<&'a 
     let ([customer], Some(retention)) = (bucket.as_slice(), context.retention) else {
         return None;
     };
-    // The last decision is the eviction, which came at least one deduplication window after any activity.
+    // `last_at` is the time of the eviction, when the customer had already been idle for at least
+    // one deduplication window.
     let idle = context.env.clock.now().since(customer.last_at).0 + context.dedup_window.0;
     let has_history = !customer.recent.is_empty();
     (has_history

@@ -65,7 +65,8 @@ pub(crate) fn sends_of(
         ..
     }) = &decision.cause
     {
-        // A message in flight counts until its result says otherwise.
+        // A message that was being sent during the merge counts towards the caps but is not listed
+        // here. Mark the log incomplete, so that caps count from history.
         sends.incomplete = !adopt.in_flight.is_empty();
         let merge = decision.id.to_string();
         for (number, sent) in (0..).zip(&adopt.sent) {
@@ -124,7 +125,8 @@ fn pending<'a>(
 /// Adds a decision's messages to its record, before the record's `last_at` is updated.
 pub(in crate::shard) fn apply(record: &mut CustomerState, decision: &Decision) {
     let Some(sends) = decision.counted.as_ref().and_then(|c| c.sends.as_ref()) else {
-        // The owner may not have heard of the new feature level yet, so this decision may have unlisted messages.
+        // The owner made this decision below the send log's feature level, so it may have sent
+        // messages without listing them. Drop the log rather than undercount.
         if !decision.parts.is_empty() || matches!(decision.cause, Cause::Link(_)) {
             record.sends = None;
         }

@@ -1,4 +1,5 @@
-//! Decides the steps of an unlink. History goes with its record, so both sides count their signals again.
+//! Decides the steps of an unlink. Each signal stays with the record that received it, so both
+//! resulting customers recount their signals from history.
 
 use super::{AwakeCustomer, Response};
 use crate::actors::customer::past::unread;
@@ -44,8 +45,9 @@ impl AwakeCustomer {
         }
         let read = leaving.read_others(&self.context, &self.me.workspace).await;
         read.map_err(unread)?;
-        // Keep the signal times outside the unlinked records' range. They belong to the remaining customer, even if
-        // `retention.ended` has deleted the signals.
+        // A first or last signal time outside the range of the unlinked records' signals must
+        // belong to the remaining customer. Keep it, since `retention.ended` may have deleted the
+        // signal itself.
         let mut staying = Activity::default();
         for (kind, theirs) in &leaving.collector.0.signals {
             let known = record.customer.activity.signals.get(kind).into_iter();
@@ -92,8 +94,9 @@ impl AwakeCustomer {
         }
     }
 
-    /// Adds the activity and tallies of the remaining records to a step. For a detached record, `types` is `None` and every
-    /// signal type is counted.
+    /// Recounts the customer's signals of these `types` after an unlink, and adds the new activity
+    /// summary and audience counts to the decision. `None` recounts every type, for the record that
+    /// was split off.
     async fn recount(
         &mut self,
         response: Response,

@@ -64,7 +64,7 @@ fn audiences_due(bucket: &Bucket) -> Option<Time> {
         .min()
 }
 
-/// The messages of a packed bucket.
+/// The length-delimited protobuf messages after a packed bucket's header, one per customer.
 pub(crate) fn messages(packed: &[u8]) -> &[u8] {
     let start = HEAD + audiences_due_of(packed).map_or(0, |_| 8);
     packed.get(start..).unwrap_or_default()
@@ -85,8 +85,9 @@ pub fn chain_of_slot(slot: &Slot) -> Result<u64, Unreadable> {
     }
 }
 
-/// The chain hash, which covers the last decision of each customer in a bucket. Apply checks an evicted bucket's next
-/// decision against it.
+/// The *chain hash*: a hash of the last decision ID of each customer in a bucket, which identifies
+/// the bucket's version. A decision that reloads an evicted bucket applies only if its copy has the
+/// expected chain hash.
 pub fn chain_of(bucket: &Bucket) -> u64 {
     chain(bucket.iter().filter_map(|c| c.last))
 }
@@ -172,7 +173,7 @@ pub(crate) fn unpack_without(packed: &[u8], skipped: &[u32]) -> Result<Bucket, U
 }
 
 impl Slot {
-    /// What stays in memory of a bucket that is evicted.
+    /// The stub that stays in memory when `bucket` is evicted.
     pub fn evicted(bucket: &Bucket) -> Slot {
         Slot::evicted_until(chain_of(bucket), audiences_due(bucket))
     }
@@ -184,7 +185,8 @@ impl Slot {
         )
     }
 
-    /// When the audiences of the bucket's customers are due, read without unpacking it.
+    /// When the bucket's audience memberships must next be re-evaluated. Does not unpack the
+    /// bucket.
     pub fn audiences_due(&self) -> Option<Time> {
         match self {
             Slot::Awake(bucket) => audiences_due(bucket),
@@ -193,7 +195,7 @@ impl Slot {
         }
     }
 
-    /// Reads the canonical bytes. Fails if this release does not know their format.
+    /// Reads the output of [`Self::bytes`]. Fails if this release does not know its format.
     pub fn from_bytes(bytes: &[u8]) -> Result<Slot, Unreadable> {
         match (bytes.first(), head_of(bytes)) {
             (Some(&FORMAT), Some(_)) => Ok(Slot::Packed(bytes.into())),
@@ -244,7 +246,8 @@ impl Slot {
         }
     }
 
-    /// The canonical bytes.
+    /// Encodes the slot for checkpoints and state hashes. Awake and packed slots give the same
+    /// bytes.
     pub fn bytes(&self) -> Arc<[u8]> {
         match self {
             Slot::Awake(bucket) => pack(bucket).into(),
