@@ -31,21 +31,21 @@ pub trait Collector {
     /// Whether the collector needs the signals of the records that were merged into this customer.
     fn needs_merged(&self, customer: &Customer) -> bool;
 
-    /// Adds a signal. `signal` may be omitted unless its data is wanted.
+    /// Adds a signal. `signal` may be `None` unless [`Collector::wanted`] asks for its data.
     fn add(&mut self, kind: &str, time: Time, signal: Option<&Signal>);
 
-    /// Adds the first or last expired signal of a type. The times of the other expired signals are no longer known.
+    /// Adds the first or last signal of a type that retention has deleted. The times of those in between are lost.
     fn add_expired(&mut self, kind: &str, time: Time) {
         self.add(kind, time, None);
     }
 }
 
-/// In [`Collector::wanted`], marks a type whose times are enough.
+/// In [`Collector::wanted`], marks a signal type for which only event times are needed.
 pub const NO_DATA: Time = Time(i64::MAX);
 
 impl Customer {
-    /// Whether a record that was merged into this one may have signals of a type. Every merge brings the first and last time
-    /// of all types, so the answer needs no other shard.
+    /// Whether a record that was merged into this one may have signals of a type. A merge copies the first and last
+    /// time of every signal type, so no other shard needs to be asked.
     pub fn may_have_merged(&self, kind: &str) -> bool {
         let seen = self.activity.signals.get(kind);
         seen.is_some_and(|seen| self.links.linked.iter().any(|link| seen.first <= link.at))
@@ -59,13 +59,14 @@ pub struct Activity {
     pub signals: BTreeMap<String, Occurrences>,
     /// Hashes of the opens and clicks already counted, oldest first; at most [`limits::ENGAGEMENTS`].
     pub engagements: Vec<u64>,
-    /// The marks that batches have left, in ascending order. Only the highest [`BATCH_MARKS`] are kept.
+    /// One mark for each batch applied to this customer, in ascending order. Only the highest [`BATCH_MARKS`] are kept.
     pub batches: Vec<u64>,
-    /// The latest event time for each filter and instance, by their hash. Only the latest [`FILTERED_TIMES`] are kept.
+    /// When a signal last passed each `idle` trigger's filter, keyed by a hash of the filter and the instance. Only the
+    /// latest [`FILTERED_TIMES`] are kept.
     pub filtered: BTreeMap<u64, Time>,
     /// The [fingerprint](Watchers::fingerprint) of the watchers for which all history has been read, or 0.
     pub watchers: u64,
-    /// The [`Times`] for one decision that replays a timer. They are never stored or merged.
+    /// Signal times fetched for a single decision that replays an `idle` timer. They are never stored or merged.
     pub times: ActiveTimes,
 }
 
@@ -77,7 +78,6 @@ pub struct Occurrences {
 }
 
 impl Occurrences {
-    /// A single signal.
     pub fn at(time: Time) -> Occurrences {
         Occurrences {
             first: time,

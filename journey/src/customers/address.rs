@@ -23,7 +23,8 @@ const OLDEST: Time = Time(i64::MIN);
 pub const UNDATED: Time = Time(0);
 
 impl Signal {
-    /// The time that the signal gives for its value of `name`, if that is an address.
+    /// When the customer got the address called `name`, according to the signal's `address_time`. Returns `None` if
+    /// that is not set, or `name` is not one of [`ADDRESSES`].
     pub(crate) fn address_time_of(&self, name: &str, occurred: Time) -> Option<Time> {
         let time = self.address_time.filter(|_| ADDRESSES.contains(&name))?;
         Some(time.max(UNDATED).min(occurred))
@@ -44,13 +45,14 @@ impl Customer {
             (Some(edited), Some((value, since))) if edited.occurred < since => Some(text(value)),
             (Some(edited), _) => Some(Cow::Borrowed(&edited.value)),
             (None, Some((value, _))) => Some(text(value)),
-            // Conditions can still test a placeholder, but an unlinked address belongs to someone else.
+            // There is no usable address. Return a placeholder so that conditions can test it, but never an unlinked
+            // address, which belongs to someone else.
             (None, None) => (self.identifier(name).map(text).or_else(raw))
                 .filter(|value| !self.was_unlinked(name, &value.to_text())),
         }
     }
 
-    /// The customer's address of this name, unless they have none that can be used.
+    /// The customer's current address for a name such as `email`, unless it is a placeholder or has been unlinked.
     pub fn address(&self, name: &str) -> Option<String> {
         let value = self.field(name)?.to_text();
         self.is_usable(name, &value).then_some(value)
@@ -103,7 +105,8 @@ impl Customer {
         match self.links.latest.get(&identifier.name) {
             Some(known) if known.value == identifier.value => known.joined(&arrived(occurred)),
             Some(known) if known.occurred <= occurred => arrived(occurred),
-            // A late signal shows that the customer had another value in between.
+            // This late signal shows that the customer had another address after the current one was first seen, so the
+            // current one only dates from when it was last seen.
             Some(known) if known.began() < occurred => Latest {
                 since: Some(known.occurred),
                 ..known.clone()
@@ -122,7 +125,7 @@ impl Customer {
         }
     }
 
-    /// Completes the addresses of a customer that has absorbed `from`. If the merge had a `target`, its addresses win.
+    /// Decides which addresses are current after absorbing `from`. If the merge had a `target`, its addresses win.
     pub(crate) fn settle_addresses(
         &mut self,
         from: &Customer,
@@ -167,8 +170,8 @@ impl Customer {
         }
     }
 
-    /// Makes the values of `kept` win over those of a duplicate that an application has merged into it. They keep their
-    /// own times, so the result is the same if one of its events arrives after the merge.
+    /// Makes the addresses of `kept` win over those of a duplicate that an application has merged into it. They keep
+    /// their original times, so an address change that is delivered after the merge still takes effect.
     pub(crate) fn prefer_addresses(&mut self, kept: &Customer) {
         for name in ADDRESSES {
             let own = kept.address(name);

@@ -45,7 +45,8 @@ pub struct Merge<'a> {
 }
 
 impl Merge<'_> {
-    /// The moment of the merge's events. A live signal's own time does not count for the merge that it causes.
+    /// The moment of the merge's events: the imported row's time, or else the time of linking. The event time of a live
+    /// signal that causes the merge is ignored.
     pub fn moment(&self) -> Moment {
         let Merge { level, history, .. } = *self;
         let at = self.link.at;
@@ -62,7 +63,7 @@ impl Merge<'_> {
     }
 }
 
-/// The result of merging two customers, before any events.
+/// The result of joining two customer records, from which [`settle()`] decides the executions' events.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Adoption {
     /// The other customer's executions, with their new run numbers.
@@ -147,7 +148,8 @@ impl Customer {
         runs.max_by_key(|run| run.run)
     }
 
-    /// Makes a run the latest of its journey and instance, and gives it the past of both customers.
+    /// Makes run `id` the latest of its journey and instance by dropping those with higher numbers, and gives it
+    /// `past`, the combined history of both customers.
     fn make_latest(&mut self, workspace: &str, id: Option<ExecutionId>, past: Past) {
         let key = &self.key;
         let mut runs = self.runs.iter_mut();
@@ -218,7 +220,7 @@ pub fn adopt(
         let survivor = verdict.as_ref().and_then(|verdict| verdict.survivor);
         let mut runs = before.runs.iter().chain(&from.runs);
         let all_continue = verdict.is_none() && runs.any(|r| r.slot() == slot && r.is_active());
-        // Re-entry and lookups by customer go by the run with the highest number.
+        // Re-entry rules and lookups by customer use the run with the highest number, so choose which run that will be.
         let latest = survivor.or(contest.last_ended().filter(|_| !all_continue));
         let is_listed =
             |run: &Run| run.is_active() || Some(run.id(merge.workspace, &from.key)) == latest;
@@ -312,7 +314,8 @@ fn adopt_slot(
     highest
 }
 
-/// Addresses pending `signal` actions to the old key, so that a retry passes the record that may have its receipt.
+/// Addresses the pending `signal` actions that have no recipient to the customer's old key. If an earlier attempt was
+/// delivered, its receipt is under that key, so the retry is recognised as a duplicate.
 fn pin_recipients(execution: &mut Execution, key: &Identifier) {
     let owed = execution.owed.iter_mut().map(|owed| &mut owed.action);
     for action in owed.filter(|a| a.kind.goes_to(Destination::Journeys) && a.to.trim().is_empty()) {

@@ -1,4 +1,4 @@
-//! The rules for contacting customers: a workspace's caps and quiet hours here, [`consent`] and [`message`] beside them.
+//! The rules for contacting customers. This file has a workspace's frequency caps and quiet hours.
 
 pub mod broken_links;
 pub mod class;
@@ -26,11 +26,11 @@ use std::collections::BTreeSet;
 
 /// The channel name of email. Every other channel is named after its endpoint or call.
 pub const EMAIL: &str = "email";
-/// How long a message waits for a postponed one that is being sent.
+/// How soon to check a message again while the postponed message ahead of it is being sent.
 const RECHECK: Span = Span::from_seconds(1);
-/// A message that could leave only this close to its deadline would probably miss it.
+/// A message that cannot be sent until this close to its deadline is skipped, because it would probably miss it.
 const DEADLINE_MARGIN: Span = Span::from_seconds(60);
-/// The most waits for quiet hours and caps that a prediction follows.
+/// How many consecutive delays [`ContactPolicy::departure`] simulates before it gives up.
 const PREDICTED_WAITS: usize = 64;
 
 /// Remarks for a signal's receipt, where its consent or time zone will not have the effect that the sender expects.
@@ -75,11 +75,11 @@ pub struct ContactPolicy {
     pub caps: Vec<Cap>,
     /// The hours in which customers may not be contacted.
     pub quiet: Vec<Quiet>,
-    /// The kinds of message that customers can leave separately.
+    /// The kinds of message that customers can unsubscribe from separately.
     pub topics: Option<Vec<topic::Topic>>,
 }
 
-/// The most messages within a period.
+/// A frequency cap: the maximum number of messages that a customer may get within a period.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cap {
@@ -293,7 +293,8 @@ impl ContactPolicy {
         self.caps.iter().map(|cap| cap.within).max()
     }
 
-    /// Whether a customer may get another message now. `sent` has their earlier messages, and `own` is their time zone.
+    /// Decides whether a message may be sent now on the channel `what`. `sent` has the channel and time of the
+    /// customer's earlier messages, and `own` is their time zone.
     pub fn judge(
         &self,
         what: &str,
@@ -302,14 +303,14 @@ impl ContactPolicy {
         now: Time,
         own: Option<&TimeZone>,
     ) -> Verdict {
-        // Caps are judged when the message could leave, which is after quiet hours.
+        // Check caps only outside quiet hours, because they may clear before the message can be sent.
         let waits = self.quiet.iter().filter(|quiet| has(&quiet.of, what));
         let ends = waits.filter_map(|quiet| quiet.ends(now, own));
         let verdict = match ends.max_by_key(|(until, _)| *until) {
             Some((until, why)) => Verdict::Wait { until, why },
             None => self.judge_caps(what, sent, position, now),
         };
-        // Quiet hours, a hold or a pause can also take a postponed message past its limit.
+        // Quiet hours, a hold or a pause can also delay a postponed message beyond its `max_delay`.
         let (leaves, since) = match &verdict {
             Verdict::Skip { .. } => return verdict,
             Verdict::Send => (now, position.since),
@@ -327,7 +328,7 @@ impl ContactPolicy {
         }
     }
 
-    /// When a new message that is due at `at` would leave, if no other is sent first; `None` if it would be skipped.
+    /// When a new message that is due at `at` would be sent, if no other is sent first; `None` if it would be skipped.
     pub fn departure(
         &self,
         what: &str,
@@ -401,7 +402,7 @@ impl ContactPolicy {
         }
         let wait = wait.map(|(until, why)| (until, format!("waiting for a cap to clear: {why}")));
         match (wait, skip) {
-            // The other caps may have cleared by the time that a postponed message can leave.
+            // Postponing wins over skipping, because the cap that would skip the message may clear in the meantime.
             (Some((until, why)), _) if is_postponed => Verdict::Postpone { until, why },
             (_, Some(why)) => Verdict::Skip { why },
             (Some((until, why)), None) => Verdict::Wait { until, why },

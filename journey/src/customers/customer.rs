@@ -27,7 +27,7 @@ pub struct Customer {
     pub key: Identifier,
     /// All identifiers seen, the key first, then in the order of arrival, without repeats.
     pub identifiers: Vec<Identifier>,
-    /// Attributes, newest by event time per key.
+    /// The latest value of each attribute, by event time.
     pub attributes: BTreeMap<String, Attribute>,
     /// One entry per (journey, instance): its latest run, active or ended; at most [`limits::RUNS`].
     pub runs: Vec<Run>,
@@ -44,7 +44,7 @@ pub struct Customer {
     pub links: Links,
     /// The customer's group in each split that they have passed.
     pub assignments: Assignments,
-    /// The audiences that the customer is in, and what their conditions need.
+    /// The customer's audience memberships, and the tallies needed to evaluate them.
     pub audiences: Memberships,
     /// The signals that wait for paused journeys, oldest first.
     pub waiting: Vec<Waiting>,
@@ -53,7 +53,7 @@ pub struct Customer {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Attribute {
     pub value: Value,
-    /// The event time of the signal that set it.
+    /// The event time of the signal that set the value.
     pub occurred: Time,
 }
 
@@ -97,13 +97,13 @@ pub struct CustomerChange {
     pub latest: BTreeMap<String, Latest>,
     /// New entries for [`Links::conflicts`].
     pub conflicts: Vec<Conflict>,
-    /// Moves the record's later timestamps back to this time.
+    /// Set when repairing a clock fault: any later timestamp in the record is moved back to this time.
     pub rewind_to: Option<Time>,
     /// The runs that move to [`Customer::broadcasts`].
     pub archived: Option<Box<[ArchivedRun]>>,
     /// Replaces [`Customer::audiences`].
     pub audiences: Option<Memberships>,
-    /// Waiting and refused entries, and the endings that later entries are compared with.
+    /// Changes to the queue for paused journeys, refused entries, and the times of signals that ended runs.
     pub entries: Option<Box<EntryChange>>,
 }
 

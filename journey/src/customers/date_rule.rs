@@ -34,7 +34,7 @@ pub struct DateRule {
     pub(crate) zone: Option<Zone>,
 }
 
-/// How often a date comes round.
+/// How often a date recurs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Every {
     Year,
@@ -50,7 +50,7 @@ impl Every {
         }
     }
 
-    /// The date `count` periods later. A day that the month lacks becomes its last.
+    /// The date `count` periods later, clamped to the end of a shorter month.
     fn after(self, date: Date, count: i64) -> Option<Date> {
         let span = match self {
             Every::Year => jiff::Span::new().try_years(count),
@@ -159,8 +159,8 @@ impl DateRule {
         Some((self.date.eval_in(&zone, base, &scope), zone))
     }
 
-    /// The rule's times for one customer; `None` if they have no readable date. `fired` is the [`Occurrence::mark`] of the
-    /// last one that fired.
+    /// The rule's occurrences for one customer; `None` if they have no readable date. `fired` is the
+    /// [`Occurrence::mark`] of the last occurrence that fired.
     pub(crate) fn calendar(
         &self,
         base: &Base,
@@ -225,14 +225,16 @@ impl Calendar<'_> {
     /// The first occurrence that is due after `now`.
     pub(crate) fn first_after(&self, now: Time) -> Option<Occurrence> {
         let today = day_of(now, &self.zone)?;
-        // The day of a signup is not its anniversary.
+        // Skip the stored date itself unless it is in the future: signing up today must not trigger an anniversary
+        // today.
         let is_origin = |o: &Occurrence| {
             self.rule.every.is_some() && self.date.has_year && o.count == 0 && o.day <= today
         };
         self.around(now).find(|o| o.due > now && !is_origin(o))
     }
 
-    /// The occurrence for which `time` was armed, even if the customer's zone has changed since.
+    /// The occurrence that was scheduled for `time`. `local` finds it even if the customer's time zone has changed
+    /// since.
     pub(crate) fn armed_for(&self, time: Time, local: Option<Time>) -> Option<Occurrence> {
         self.around(time)
             .find(|o| o.due == time || (local.is_some() && o.local == local))
@@ -259,7 +261,8 @@ impl Calendar<'_> {
         }
     }
 
-    /// Consecutive occurrences that include the last one due by `time`, if it may still fire, and the first one after it.
+    /// A few consecutive occurrences around `time`, including the first one after it. Any that have already fired are
+    /// left out.
     fn around(&self, time: Time) -> impl Iterator<Item = Occurrence> {
         let start = self.date.local.date();
         let counts = match self.rule.every {
@@ -287,12 +290,13 @@ impl Calendar<'_> {
         let days = jiff::Span::new().try_days(rule.days).ok()?;
         let shifted = day.checked_add(days).ok()?;
         let local = shifted.to_datetime(rule.at.unwrap_or(start.time()));
-        // Going through local time would lose the offset of a time that occurs twice in one night.
+        // Use the stored instant if possible, because a local time is ambiguous on the night that the clocks go back.
         let is_unchanged = rule.every.is_none() && rule.at.is_none() && rule.days == 0;
         let time = match self.date.instant.filter(|_| is_unchanged) {
             Some(instant) => instant,
             None => {
-                // A skipped time moves forward by the gap, and a repeated one is the first of the two.
+                // A time that daylight saving skips moves forward by the gap, and a repeated time means its first
+                // occurrence.
                 let instant = self.zone.to_ambiguous_timestamp(local).compatible();
                 Time(instant.ok()?.as_microsecond())
             }

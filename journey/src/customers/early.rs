@@ -82,7 +82,7 @@ pub(crate) fn keep(
     if kept == customer.early {
         return None;
     }
-    // No journey looks further back than this.
+    // Drop the facts that are older than the longest allowed `lookback`.
     kept.retain(|e| occurred.since(e.occurred) <= limits::LOOKBACK);
     let size = |kept: &[EarlyFact]| kept.iter().map(EarlyFact::size).sum::<usize>();
     while kept.len() > limits::EARLY_FACTS || size(&kept) > limits::EARLY_BYTES {

@@ -22,7 +22,7 @@ pub struct Effect {
     pub running_journeys: BTreeSet<String>,
 }
 
-/// The effect on a record that has caught up with its audiences.
+/// Predicts the effect of an import's signal. The memberships in `record` must be up to date.
 pub fn effect(
     catalog: &dyn Catalog,
     record: Option<&Arc<Customer>>,
@@ -31,7 +31,7 @@ pub fn effect(
     now: Time,
 ) -> Effect {
     let mut plan = plan(catalog, record, key, signal, now);
-    // The time of the import itself is not a changed value.
+    // Recording the time of the import does not count as changing the customer.
     plan.change.activity.signals.clear();
     let before = record
         .map(|record| record.audiences.clone())

@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 /// The type that marks a lost signal's place in a queue. Senders cannot use its prefix, and no run receives it.
 const GAP: &str = "customer.signal_lost";
 
-/// How a journey treats entries during and after a deactivation. Positions are the catalog's, and 0 below feature level 10.
+/// How a journey treats entries during and after a deactivation. The catalog positions are 0 below feature level 10.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Pause {
     /// Whether the journey is held, and its entries wait instead of being refused.
@@ -73,7 +73,8 @@ impl Waiting {
             && (self.received.is_empty() || !self.received.contains(&run.run_hash()))
     }
 
-    /// The marker that replaces a signal for which there is no room. The entries before it are refused.
+    /// Turns a signal that does not fit in the queue into a marker. Entries queued before the marker are refused,
+    /// because the lost signal might have ended their runs.
     pub(crate) fn into_gap(mut self) -> Waiting {
         GAP.clone_into(&mut self.signal.kind);
         self.signal.data.clear();
@@ -91,7 +92,7 @@ impl Waiting {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Taken {
     pub journey: String,
-    /// The signal that was passed on.
+    /// The index of the signal that was released.
     pub index: u32,
     /// The hashes of the runs that received the signal.
     pub received: Vec<u64>,
@@ -103,7 +104,7 @@ pub struct Taken {
     pub removed: Vec<u32>,
 }
 
-/// The changes of one turn that concern entries.
+/// One turn's changes to the state that controls a customer's entry into journeys.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct EntryChange {
     /// Additions to [`Customer::waiting`].

@@ -1,4 +1,5 @@
-//! Applies an `idle` trigger's `where` and its journey's instance key without an execution, and reads the times that result.
+//! Decides whether a signal counts as activity for an `idle` trigger. It applies the trigger's `where` and the
+//! journey's instance key without an execution, so that the result can be kept in the customer record.
 
 use super::{Activity, FILTERED_TIMES};
 use crate::compiled::{Compiled, Transition};
@@ -9,7 +10,7 @@ use crate::signal::{Identifier, Signal};
 use crate::time::Time;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// The tests of an `idle` trigger that read nothing but the signal.
+/// An `idle` trigger's `where` and its journey's instance key, each included only if it reads nothing but the signal.
 pub(super) struct Filter<'a> {
     compiled: &'a Compiled,
     pub kinds: &'a [String],
@@ -18,7 +19,7 @@ pub(super) struct Filter<'a> {
 }
 
 impl<'a> Filter<'a> {
-    /// Returns `None` if the transition has no such test.
+    /// Returns `None` unless the transition is `idle`, and its `where` or the instance key reads only the signal.
     pub fn of(compiled: &'a Compiled, way: &'a Transition) -> Option<Filter<'a>> {
         let filter = Filter {
             compiled,
@@ -42,7 +43,8 @@ impl<'a> Filter<'a> {
         xxh3_64(parts.join("\0").as_bytes())
     }
 
-    /// The entry of [`Activity::filtered`] that a signal counts for, if any. The filter's own `key` stands for all instances.
+    /// The key under which [`Activity::filtered`] records a signal, or `None` if the filter rejects it. A signal that
+    /// names no instance is recorded under the filter's own `key`, and counts for every instance.
     pub fn entry(&self, key: u64, signal: &Signal, time: Time) -> Option<u64> {
         let nobody = Customer::new(Identifier {
             name: String::new(),

@@ -12,7 +12,7 @@ use crate::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// Event times by the place of the `idle` trigger that they may count for.
+/// The event times of the signals that may count as activity, keyed by the `idle` trigger's place in the definition.
 pub type ActiveTimes = BTreeMap<String, BTreeSet<Time>>;
 
 /// Collects the activity of one execution's current visit.

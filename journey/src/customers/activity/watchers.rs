@@ -1,6 +1,6 @@
 //! The signal types and filters that a workspace's journeys watch with `happened` and `idle`.
 //!
-//! They are indexed by type, so a signal pays only for the filters on its own type, and once for each.
+//! Filters are indexed by signal type, so a signal evaluates only those for its own type, and each only once.
 
 use super::filter::Filter;
 use super::{Activity, Collector, NO_DATA, Occurrences};
@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 /// Where a filter is defined: the journey version, stage index and transition index.
 type Source = (Arc<Compiled>, usize, usize);
 
-/// Everything for which customers keep an [`Activity`].
+/// The signal types and `idle` filters that every customer's [`Activity`] must track.
 #[derive(Clone, Debug, Default)]
 pub struct Watchers {
     /// The filters on each type, by key.
@@ -26,7 +26,6 @@ pub struct Watchers {
 }
 
 impl Watchers {
-    /// An empty set of watchers.
     pub fn none() -> &'static Watchers {
         static NONE: Watchers = Watchers {
             by_type: BTreeMap::new(),
@@ -35,7 +34,7 @@ impl Watchers {
         &NONE
     }
 
-    /// Adds a version's watchers.
+    /// Adds the signal types and filters that a journey version watches.
     pub fn add(&mut self, compiled: &Arc<Compiled>) {
         for kind in &compiled.happened {
             if !self.watches(kind) {
@@ -73,7 +72,7 @@ impl Watchers {
         }
     }
 
-    /// Whether a summary is up to date.
+    /// Whether `activity` has been filled from history for exactly these types and filters.
     pub fn is_current(&self, activity: &Activity) -> bool {
         match activity.watchers {
             0 => self.by_type.is_empty(),
@@ -81,7 +80,7 @@ impl Watchers {
         }
     }
 
-    /// The activity of one signal.
+    /// What one signal adds to its customer's [`Activity`].
     pub(crate) fn observe(&self, signal: &Signal, time: Time, level: u32) -> Activity {
         let (mut activity, has_filters) = (Activity::default(), self.fingerprint(level) != 0);
         self.count(
@@ -108,10 +107,11 @@ impl Watchers {
     }
 }
 
-/// An activity that is being filled from history.
+/// Builds an [`Activity`] from a customer's history.
 pub struct Summary {
     watchers: Arc<Watchers>,
-    /// Whether the filters have changed. New types alone need neither data nor other records.
+    /// Whether the filters have changed. If only the types have, neither signal data nor merged records need to be
+    /// read.
     fills_filters: bool,
     /// The result, which is to be [merged](Activity::merge) into the record's.
     pub activity: Activity,
@@ -151,7 +151,7 @@ impl Collector for Summary {
             && types.any(|(kind, filters)| !filters.is_empty() && customer.may_have_merged(kind))
     }
 
-    /// A signal that can no longer be checked counts for every filter and instance.
+    /// An expired signal has no data left to test, so it is assumed to pass every filter for every instance.
     fn add_expired(&mut self, kind: &str, time: Time) {
         self.add(kind, time, None);
         let filters = self

@@ -9,12 +9,13 @@ use crate::linking::MERGED;
 use crate::split::CONVERTED;
 use crate::time::Time;
 
-/// The history of one journey and instance, up to a run. It is empty below feature level 9.
+/// A summary of a run and the earlier runs of the same journey and instance. It is empty below feature level 9.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Past {
     /// Whether a timer ended this run before it converted or reached its goal; `None` while that is not known.
     pub lapsed: Option<bool>,
-    /// When this run or an earlier one last ended (processing time), not counting runs that lapsed or were ended by a merge.
+    /// When this run or an earlier one last ended (processing time), not counting runs that timed out or were ended by
+    /// a merge.
     pub settled: Option<Time>,
     /// The latest goals and conversions, oldest first; at most [`limits::MILESTONES`].
     pub milestones: Vec<Milestone>,
@@ -25,7 +26,7 @@ pub struct Past {
 /// A goal that a run reached, or a conversion.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Milestone {
-    /// Its event time.
+    /// The event time.
     pub occurred: Time,
     /// The goal's stage; `None` for a conversion.
     pub stage: Option<String>,
@@ -84,7 +85,8 @@ impl Past {
 }
 
 impl Run {
-    /// When this run or an earlier one last ended, other than by lapsing or a merge. `version` is the run's journey version.
+    /// When this run or an earlier one last ended, other than by timing out or a merge. `version` is the run's journey
+    /// version.
     pub(super) fn ending(&self, version: Option<&Compiled>) -> Option<Time> {
         let is_unrecorded = self.past.lapsed.is_none() && self.outcome.as_deref() != Some(MERGED);
         let own = self
@@ -93,7 +95,8 @@ impl Run {
         self.past.settled.max(own)
     }
 
-    /// For a run that ended below feature level 9: whether only a timer can have ended it.
+    /// Whether only a timer can have ended this run. Stands in for [`Past::lapsed`], which is not recorded below
+    /// feature level 9.
     fn must_have_lapsed(&self, version: Option<&Compiled>) -> bool {
         let (Status::Completed, Some(version)) = (self.status, version) else {
             return self.status == Status::Expired;

@@ -15,7 +15,6 @@ use std::collections::VecDeque;
 /// How far an active run has got.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Position {
-    /// The execution.
     pub id: ExecutionId,
     pub stage: String,
     /// When the run entered its stage (processing time).
@@ -24,7 +23,6 @@ pub struct Position {
 }
 
 impl Position {
-    /// The position of an execution in a workspace.
     pub fn of(workspace: &str, execution: &Execution) -> Position {
         Position {
             id: execution.id(workspace),
@@ -35,7 +33,7 @@ impl Position {
     }
 }
 
-/// The runs of one journey and instance, before the merge.
+/// Both customers' runs of one journey and instance, which compete to continue after the merge.
 pub(super) struct Contest<'a> {
     catalog: &'a dyn Catalog,
     merge: &'a Merge<'a>,
@@ -46,16 +44,17 @@ pub(super) struct Contest<'a> {
 struct Entrant<'a> {
     run: &'a Run,
     id: ExecutionId,
-    /// Which of the two customers it belongs to.
+    /// Whose run this is: 0 for the customer who keeps their key, 1 for the other.
     side: usize,
 }
 
-/// The fate of the active runs.
+/// Which of the active runs continue and which end.
 #[derive(Default)]
 pub(super) struct Verdict {
     /// The run that continues.
     pub survivor: Option<ExecutionId>,
-    /// The runs that end, each with whether it lost to the survivor rather than to an ending.
+    /// The runs that end. The flag is true if the run lost to the survivor, and false if the other customer has already
+    /// finished the journey.
     pub ended: Vec<(ExecutionId, bool)>,
 }
 
@@ -82,15 +81,15 @@ impl<'a> Contest<'a> {
         }
     }
 
-    /// When either customer last finished a run, other than by lapsing or a merge.
+    /// When either customer last finished a run, other than by timing out or a merge.
     pub(super) fn settled(&self) -> Option<Time> {
         self.runs.iter().filter_map(|e| self.ending(e.run)).max()
     }
 
     /// The ended run that counts as the latest.
     ///
-    /// Only a broadcast's latest run may send its email, so there it is the run whose email is settled, if there is one.
-    /// Otherwise it is that of the customer who keeps the key, whose attempt may be in progress.
+    /// Only the latest run of a broadcast may send its email. To avoid a second email, a run whose email is no longer
+    /// pending is preferred, and then the run of the customer who keeps their key, whose email may be on its way.
     pub(super) fn last_ended(&self) -> Option<ExecutionId> {
         let ended = self.runs.iter().filter(|e| !e.run.is_active());
         if !self.is_broadcast() {
@@ -152,7 +151,7 @@ impl<'a> Contest<'a> {
             return others.any(|other| self.has_email(other));
         }
         others.any(|other| {
-            // Even a run that lapsed has used up the only entry.
+            // With `reentry: never`, even a run that timed out has used up the customer's only entry.
             let was_first = !other.run.is_active() && other.run.started <= started;
             let is_protected = self.is_after_row(entrant) && !self.is_after_row(other);
             self.ending(other.run) >= Some(started) || (once && was_first && !is_protected)

@@ -1,4 +1,5 @@
-//! Keeps the next time of each date entry rule in a customer's record, and turns it into a signal when it is due.
+//! Keeps the next time of each date entry rule in a customer's record, and turns it into a signal when it is due. A
+//! date is *armed* while such a time is stored.
 
 use super::ArmedDate;
 use crate::compiled::Compiled;
@@ -187,7 +188,8 @@ impl DateEntries {
         self.fields.contains(attribute)
     }
 
-    /// Arms the rules that became live after `position`, each as of its own time, and drops dates whose rule is gone.
+    /// Schedules the rules that went live after the catalog `position`, each as of the time that it went live, and
+    /// drops the dates whose rule is gone.
     pub fn catch_up(&self, customer: &Customer, dates: &mut Vec<ArmedDate>, position: u64) {
         *dates = self.matched(customer, dates);
         for entry in self.of(customer) {
@@ -206,7 +208,8 @@ impl DateEntries {
         }
     }
 
-    /// Assigns each date to the rule with the same schedule, or else the same offset, or else the same position.
+    /// Matches stored dates to the current rules, which may have been edited or reordered: first by the whole schedule,
+    /// then by date and offset, and finally by [`DateRule::key`]. Unmatched dates are dropped.
     fn matched(&self, customer: &Customer, dates: &[ArmedDate]) -> Vec<ArmedDate> {
         let tests: [fn(&Entry, &ArmedDate) -> bool; 3] = [
             |entry, date| date.schedule.is_some() && entry.schedule == date.schedule,
@@ -247,8 +250,8 @@ impl DateEntries {
         }
     }
 
-    /// Takes the earliest date that is due, and arms the following one. Dates due before `drop_before` are skipped and
-    /// added to `dropped`.
+    /// Returns the signal for the earliest date that is due, and schedules its next occurrence. Dates due before
+    /// `drop_before` are skipped and counted in `dropped`.
     pub fn take_due(
         &self,
         customer: &Customer,
@@ -310,7 +313,7 @@ impl DateEntries {
         self.rearm(merged, dates, now);
     }
 
-    /// The journey of each date that `after` has armed differently from `before`, with its time.
+    /// The journey and due time of each date entry that has been scheduled or changed since `before`.
     pub(super) fn newly_armed(
         &self,
         before: &[ArmedDate],

@@ -35,7 +35,7 @@ pub struct Audience {
     pub description: Option<String>,
     /// The condition that members meet.
     pub when: Expression,
-    /// How long a change must last before journeys hear of it.
+    /// How long a membership change must last before journeys are notified.
     pub settle: Span,
     /// The feature that a cluster needs to read the file.
     pub feature: Feature,
@@ -63,12 +63,12 @@ impl Audience {
     /// Parses an audience file.
     ///
     /// # Errors
-    /// Everything that is wrong with it.
+    /// Every problem found in the file.
     pub fn parse(text: &str) -> Result<Audience, Vec<Problem>> {
         Audience::parse_with(text, Rules::Current)
     }
 
-    /// Parses an audience file for a cluster that uses these rules.
+    /// Parses an audience file for a cluster that reads values such as dates and numbers by `rules`.
     ///
     /// # Errors
     /// As [`Audience::parse`].

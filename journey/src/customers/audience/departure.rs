@@ -1,4 +1,5 @@
-//! Departures: customers who have left an audience without a notice. They start nothing, but exit rules still apply.
+//! Applies `exit: leaves` rules when a customer leaves an audience without journeys being notified, for example because
+//! of an import or a new definition. Such a *departure* can end runs, but never starts one.
 
 use super::notice::notice;
 use super::{Audiences, Cause, Fill, Key, Membership, Saved, joined, left, notice_of};
@@ -20,18 +21,18 @@ pub struct Departure {
     pub key: Key,
     /// When the customer left. Runs that started later are not affected.
     pub at: Time,
-    /// When their runs exit.
     pub kind: DepartureKind,
 }
 
 /// When a [`Departure`] takes effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DepartureKind {
-    /// The customer's data has changed, and `settle` has not passed yet.
+    /// The customer's data has changed, and the audience's `settle` period has not passed yet.
     Settling,
     /// The `settle` period has passed. A run exits as soon as it is not held.
     Settled,
-    /// The definition has changed. A run exits only when it would move or act, so that the change can be undone.
+    /// The audience's definition has changed. A run exits only when it would next move or act, which leaves time to
+    /// undo a mistaken edit.
     Redefined,
 }
 
@@ -94,7 +95,8 @@ impl Exit {
 }
 
 impl Departure {
-    /// Whether the departure applies to a run. Broadcasts are exempt, because the check before sending withdraws their only email.
+    /// Whether the departure applies to a run that began at `started`. Broadcasts need no exit, because membership is
+    /// checked just before their only email is sent.
     fn affects(&self, journey: &str, started: Time) -> bool {
         started <= self.at && broadcast::of_journey(journey).is_none()
     }
@@ -115,7 +117,8 @@ impl Departure {
 }
 
 impl Saved {
-    /// The departure that an entry stands for, if journeys took the customer to be a member and will get no notice.
+    /// The departure to record if journeys knew the customer as a member (`was_announced`), and will not be told that
+    /// they have left.
     pub(super) fn departure(&self, was_announced: bool, entry: &Membership) -> Option<Departure> {
         let is_stored = self.is_heard && self.audience.base.newest_rules() == Rules::Current;
         (is_stored && was_announced && !entry.announced).then_some(Departure {
@@ -130,9 +133,11 @@ impl Saved {
 }
 
 impl Audiences {
-    /// The departures from before the upgrade, which were not stored, unless the record has caught up with it. A record does
-    /// not show past memberships, so the evidence is a run's entry rules, or the notices in the `fill`.
-    /// Returns `None` if no run needed checking.
+    /// Reconstructs the departures that happened before the upgrade to feature level 10, when none were stored.
+    ///
+    /// A record does not show past memberships. The customer counts as a former member if the run's entry rules
+    /// required membership, or if `fill` shows that they joined during the run. Returns `None` if the record has
+    /// already been upgraded, or no run needed checking.
     pub(crate) fn earlier_departures(
         &self,
         catalog: &dyn Catalog,
@@ -185,7 +190,7 @@ impl Audiences {
         self.prune_departures(customer);
     }
 
-    /// Drops the departures that no longer matter, and returns when the next one settles.
+    /// Drops the departures that can no longer end a run, and returns when the next `settle` period ends.
     pub(super) fn prune_departures(&self, customer: &mut Customer) -> Option<Time> {
         let mut kept = customer.audiences.record().departures.clone();
         kept.retain(|departure| {
@@ -214,7 +219,8 @@ impl Audiences {
         (departure.kind == DepartureKind::Settling && !is_back).then(|| departure.at.plus(settle))
     }
 
-    /// Settles the departures that are due, and returns the executions that they end.
+    /// Marks departures as settled once their `settle` period has passed, and returns the executions that must now
+    /// exit.
     pub(crate) fn settle_departures(
         &self,
         catalog: &dyn Catalog,

@@ -24,13 +24,13 @@ pub enum Verdict {
 pub struct Explanation {
     /// The result of the whole condition.
     pub verdict: Verdict,
-    /// The results of its parts.
+    /// The result of each part of the condition.
     pub parts: Vec<ConditionPart>,
     /// Whether the parts are joined by `||`.
     pub any_part_is_enough: bool,
-    /// The record's entry, with the last and the next change.
+    /// The stored membership, with the times of its last and next change.
     pub membership: Option<Membership>,
-    /// Since when the customer has been known.
+    /// When the customer was first seen.
     pub known_since: Option<Time>,
 }
 
@@ -48,7 +48,7 @@ impl Audience {
         ))
     }
 
-    /// Evaluates the condition on a record that has caught up with this audience.
+    /// Evaluates the condition. The record must already have the tallies that it reads.
     pub fn verdict(&self, customer: &Customer, now: Time) -> Verdict {
         let holds = |reading| {
             self.when
@@ -62,7 +62,8 @@ impl Audience {
             Err(Miss::Unknown(missing)) => return Verdict::Unknown(missing),
             Err(Miss::Error(error)) => return Verdict::Error(error),
         };
-        // An incomplete count proves "at least two orders", but not "at most two". Two incomplete counts could combine in any way.
+        // A count with missing signals is a lower bound: it can prove "at least two orders", but not "at most two".
+        // With several such counts, the customer is never taken to be a member.
         let measures = self.measures().iter();
         let incomplete = measures.filter(|measure| measure.is_incomplete(&customer.audiences, now));
         let incomplete: BTreeSet<&String> = incomplete.map(|measure| &measure.text).collect();
@@ -104,7 +105,8 @@ impl Audience {
 }
 
 impl Audiences {
-    /// Explains a membership, for a record that has caught up. Returns `None` if there is no such audience.
+    /// Explains why a customer is or is not a member. Call [`Audiences::catch_up`] first. Returns `None` for an unknown
+    /// audience.
     pub fn explain(&self, name: &str, customer: &Customer, now: Time) -> Option<Explanation> {
         let audience = &self.get(name)?.audience;
         Some(Explanation {

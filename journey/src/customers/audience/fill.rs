@@ -1,4 +1,4 @@
-//! Collects a customer's earlier signals for the measures that their record does not have yet.
+//! Backfills a customer's `happened`, `count` and `sum` tallies from history when an audience is added or changed.
 
 use super::{Audience, Audiences, Key, Measure, Tally, joined, left};
 use crate::activity::{Collector, NO_DATA};
@@ -8,7 +8,7 @@ use crate::time::Time;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// New tallies that are being filled, and the earliest time at which the customer is seen.
+/// The tallies being computed from a customer's history, and when the customer was first seen.
 #[derive(Clone, Debug, Default)]
 pub struct Fill {
     pub(super) tallies: Vec<(Arc<Measure>, Tally)>,
@@ -17,20 +17,21 @@ pub struct Fill {
     pub(super) earliest: Option<Time>,
     /// The earliest time as of which a new revision will be evaluated.
     from: Time,
-    /// The latest notice of each type, which shows who left an audience quietly before the upgrade.
+    /// When each `joined` or `left` notice last occurred. Used to find departures from before they were stored.
     pub(super) notices: BTreeMap<String, Option<Time>>,
     /// Whether a merged record was unavailable, so that the result must not be stored.
     pub is_partial: bool,
 }
 
 impl Audiences {
-    /// Starts the fill for [`Audiences::catch_up`] with what the record itself remembers. Unless the record
-    /// [is current](Audiences::is_current), the caller must then [add](Collector::add) the signals of all its records.
+    /// Starts the backfill for [`Audiences::catch_up`] from the record's activity summary. Unless the record [is
+    /// current](Audiences::is_current), the caller must then [add](Collector::add) the customer's signals, including
+    /// those of merged records.
     pub fn fill(&self, customer: &Customer) -> Fill {
         self.fill_where(customer, |_| true)
     }
 
-    /// Like [`Audiences::fill`], but only for the verdict of one audience.
+    /// Like [`Audiences::fill`], but covers only the tallies needed to evaluate one audience.
     pub fn fill_for(&self, audience: &Audience, customer: &Customer) -> Fill {
         let record = customer.audiences.record();
         // In these cases the verdict depends on the earliest signal read for any measure, so all measures must be filled.

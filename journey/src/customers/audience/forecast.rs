@@ -1,4 +1,5 @@
-//! What a change to a record will lead to, for previews. `before` is the record's memberships without the change.
+//! Predicts the notices and journey entries that a change to a customer will cause, for previews. Throughout, `before`
+//! is the customer's memberships without the change.
 
 use super::notice::notice;
 use super::{Audiences, Membership, Memberships, joined, left};

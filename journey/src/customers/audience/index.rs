@@ -16,17 +16,16 @@ pub const MAX_MEASURES: usize = 50;
 /// The current revision of an audience.
 #[derive(Clone, Debug)]
 pub struct Saved {
-    /// The definition.
     pub audience: Arc<Audience>,
     /// The catalog position at which it was saved.
     pub revision: u64,
-    /// When it was saved.
+    /// When this revision was saved.
     pub at: Time,
     /// Whether a journey listens for customers who join or leave it.
     pub is_heard: bool,
 }
 
-/// One tally that records keep, and the oldest revision that needs it.
+/// A measure for which customer records keep a tally, and the oldest audience revision that uses it.
 #[derive(Debug)]
 pub(super) struct Tracked {
     pub(super) measure: Arc<Measure>,
@@ -68,22 +67,24 @@ impl Audiences {
         Audiences::build(saved, Arc::new(dates), resumed)
     }
 
-    /// Adds the catalog position and time at which the cluster adopted the current [rules](crate::reading::Rules). That
-    /// counts as a new revision of everything: before its next input, each record refills its tallies from history and is
-    /// evaluated quietly as of that time. Unlike a restore, it keeps pending notices and armed dates.
+    /// Records the catalog position and time at which the cluster adopted the current [parsing
+    /// rules](crate::reading::Rules). This acts as a new revision of every audience: before its next input, each record
+    /// recounts its tallies from history and is evaluated as of that time, without notifying journeys. Unlike a
+    /// restore, an upgrade keeps pending notices and scheduled dates.
     pub fn upgraded(self, position: u64, at: Time) -> Audiences {
         let mut dates = self.dates;
         Arc::make_mut(&mut dates).upgraded = Some((position, at));
         Audiences::build(self.saved, dates, self.resumed)
     }
 
-    /// The time of the upgrade, if a record at `position` has yet to catch up with it.
+    /// When the parsing rules were upgraded, if that came after the catalog `position`.
     pub(super) fn upgrade_after(&self, position: u64) -> Option<Time> {
         let (upgrade, at) = self.dates.upgraded?;
         (upgrade > position).then_some(at)
     }
 
-    /// Whether a shard that has swept its records up to `position` is done with any upgrade.
+    /// Whether records that are up to date with the catalog `position` have no upgrade of the parsing rules left to
+    /// apply.
     pub fn is_upgraded_at(&self, position: u64) -> bool {
         self.upgrade_after(position).is_none()
     }
@@ -204,7 +205,7 @@ impl Audiences {
         dates.iter().any(|date| date.next.is_some())
     }
 
-    /// Whether an audience asks about a signal type.
+    /// Whether an audience names this signal type in `happened`, `count` or `sum`.
     pub fn asks_about(&self, signal_type: &str) -> bool {
         self.by_type.contains_key(signal_type)
     }
@@ -222,7 +223,7 @@ impl Audiences {
     /// Checks that an audience can be added, or can replace the one with its name.
     ///
     /// # Errors
-    /// The limit that it would exceed.
+    /// A message that names the exceeded limit, or the audience whose name has the same hash.
     pub fn check_room(&self, new: &Audience) -> Result<(), String> {
         let all = self.saved.iter().map(|saved| &*saved.audience);
         let others: Vec<&Audience> = all.filter(|other| other.name != new.name).collect();

@@ -32,9 +32,8 @@ pub(crate) enum MeasureKind {
 pub struct Measure {
     /// The call, in a standard form.
     pub text: String,
-    /// The signal type.
     pub signal_type: String,
-    /// Identifies its tally. All periods of `happened` share the tally of their signal type and condition.
+    /// Identifies the [`Tally`]. Calls of `happened` that differ only in their period share one.
     pub(super) key: u64,
     kind: MeasureKind,
     period: Option<Span>,
@@ -42,10 +41,10 @@ pub struct Measure {
     options: Options,
 }
 
-/// The signals that a record keeps for a measure.
+/// One customer's running totals for a [`Measure`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Tally {
-    /// The measure.
+    /// The key of the measure.
     pub key: u64,
     /// Signals up to this time may be missing, because part of the history was gone or unreadable when it was filled.
     pub gap: Option<Time>,
@@ -55,7 +54,7 @@ pub struct Tally {
     pub slots: Vec<(i64, i64)>,
 }
 
-/// How to read a count or sum whose tally has a gap or a failed signal in its period.
+/// What to assume about the signals that a count or sum lacks, because they were deleted or could not be evaluated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Reading {
     /// The missing signals add nothing.
@@ -68,7 +67,7 @@ pub enum Reading {
 }
 
 impl Reading {
-    /// The readings at which a comparison with this number can change its result.
+    /// Two readings, at `number` and just above it, which is where a comparison with `number` can change its result.
     pub(super) fn around(number: f64) -> [Reading; 2] {
         let bound = (number * UNITS).round() as i64;
         [bound, bound.saturating_add(1)].map(Reading::AtLeast)
@@ -175,7 +174,7 @@ impl Measure {
         (self.period.unwrap_or_default().0 / SLOTS).max(1)
     }
 
-    /// The number under which a tally keeps a signal that occurred at `time`.
+    /// The slot for a signal that occurred at `time`. For `happened`, this is the time itself.
     pub(super) fn slot_of(&self, time: Time) -> i64 {
         match self.is_total() {
             true => time.0.div_euclid(self.width()),
@@ -217,7 +216,8 @@ impl Measure {
         !self.is_total() || self.end_of(self.slot_of(time)) > Some(now)
     }
 
-    /// Counts a signal that occurred at `time`. It may be omitted unless the measure [reads data](Measure::reads_data).
+    /// Counts a signal that occurred at `time`. `signal` may be `None` unless the measure [reads
+    /// data](Measure::reads_data).
     pub(super) fn count(&self, tally: &mut Tally, signal: Option<&Signal>, time: Time) {
         match self.amount(signal, time) {
             Ok(Some(amount)) => self.add(tally, self.slot_of(time), amount),
@@ -261,10 +261,10 @@ impl Measure {
         }
     }
 
-    /// Completes a refilled tally with what the `old` one counted and history no longer has. `earliest` is the first signal
-    /// that the refill saw.
+    /// After a recount, copies from `old` to `new` the amounts of signals that have since been deleted from history.
+    /// `earliest` is the time of the first signal that the recount found.
     pub(super) fn keep_lost(&self, new: &mut Tally, old: &Tally, earliest: Option<Time>) {
-        // A measure that depends on its zone has a new key, so `old` says nothing about the past.
+        // The upgrade gave zone-dependent measures a new key, so `old` has no earlier amounts to preserve.
         if self.options.base.zone != jiff::tz::TimeZone::UTC {
             return;
         }
@@ -290,7 +290,6 @@ impl Measure {
         new.gap = earliest.map_or(old.gap, |_| new.gap.min(old.gap));
     }
 
-    /// Adds an amount to a slot.
     pub(super) fn add(&self, tally: &mut Tally, slot: i64, amount: i64) {
         if !self.is_total() {
             let latest = tally.slots.first().map_or(slot, |known| known.0.max(slot));
@@ -303,7 +302,7 @@ impl Measure {
         }
     }
 
-    /// Drops the slots and the gap that can no longer affect a result.
+    /// Drops the expired slots, and clears `gap` and `failed` once they can no longer affect a result.
     pub(super) fn prune(&self, tally: &mut Tally, now: Time) {
         if self.is_total() {
             let expired = self.expired(tally, now);
@@ -316,7 +315,7 @@ impl Measure {
         }
     }
 
-    /// The first time at which the record has every signal of a whole period.
+    /// The first time at which the customer's known history covers the measure's whole period.
     fn complete_from(&self, memberships: &Memberships) -> Option<Time> {
         let gap = memberships.tally(self.key).and_then(|tally| tally.gap);
         let known_since = match self.options.includes_new {
@@ -327,7 +326,8 @@ impl Measure {
         Some(start.plus(self.period?))
     }
 
-    /// Whether signals that should count may be missing from a measure that needs each of them.
+    /// Whether part of the period is missing from the tally. Never true of a plain `happened`, which needs only the
+    /// latest signal.
     fn has_gap(&self, memberships: &Memberships, now: Time) -> bool {
         let gap = memberships.tally(self.key).and_then(|tally| tally.gap);
         let end = gap.zip(self.period).map(|(gap, period)| gap.plus(period));
@@ -393,7 +393,8 @@ impl Measure {
         })
     }
 
-    /// Adds the end of the last slot, and of each slot whose expiry takes the total to, from or across `bound`.
+    /// Collects the times at which a comparison with `bound` may change: when the newest slot expires, and whenever an
+    /// expiring slot takes the total to, from or across `bound`.
     fn crossings(&self, slots: &[(i64, i64)], bound: f64, into: &mut Vec<Time>) {
         let is_count = matches!(self.kind, MeasureKind::Count);
         let units = if is_count { 1.0 } else { UNITS };
@@ -402,11 +403,12 @@ impl Measure {
             total = total.saturating_add(amount);
             magnitude = magnitude.saturating_add(amount.saturating_abs());
             let side = (total as f64 / units).partial_cmp(&bound);
-            // A sum that overflows depends on the order of addition, so this total may not be the one that is read.
+            // After an overflow, `total` may differ from the result of `read`, which adds in the opposite order. Treat
+            // every such slot as a possible crossing.
             if side != later || magnitude == i64::MAX {
                 into.extend(self.end_of(slot));
             }
-            // Older slots can only raise a count.
+            // Older slots can only raise a count, so it cannot cross the bound again.
             if is_count && side == Some(Ordering::Greater) {
                 break;
             }
@@ -414,7 +416,8 @@ impl Measure {
         }
     }
 
-    /// Adds every time at which the value, or only its comparison with a `bound`, may change without an input.
+    /// Collects every time at which the value may change without an input. Given a `bound`, skips the expiries that
+    /// cannot change the comparison with it.
     pub(crate) fn turning_points(
         &self,
         memberships: &Memberships,

@@ -5,8 +5,9 @@ use crate::customer::Customer;
 use crate::time::Time;
 
 impl Audiences {
-    /// Adds `other`'s measures to a record that has caught up and [absorbed](Customer::absorb) it, and evaluates everything
-    /// again. Pending notices that still hold survive, even if the merge itself is quiet.
+    /// Adds `other`'s tallies to `merged` and re-evaluates every audience. `merged` must be up to date and have
+    /// [absorbed](Customer::absorb) `other`. If `is_quiet`, journeys are not told of changes that the merge causes, but
+    /// notices that were already pending are kept if they are still true.
     pub fn merge(&self, merged: &mut Customer, other: &Customer, is_quiet: bool, now: Time) {
         if self.is_empty() {
             return;

@@ -7,7 +7,7 @@ use crate::time::{Span, Time};
 use crate::value::Value;
 use std::collections::BTreeMap;
 
-/// The source of notices.
+/// The `source` of notice signals.
 pub const SOURCE: &str = "sojourn";
 /// A notice or date that is overdue by more than this is dropped, so that an outage does not end in a burst of messages.
 pub const LATEST_NOTICE: Span = Span::from_seconds(86_400);
@@ -32,14 +32,15 @@ pub fn notice_of(signal_type: &str) -> Option<(&str, bool)> {
 }
 
 impl Audiences {
-    /// When an entry's pending notice is due.
+    /// When journeys are to be told of a membership change; `None` if no notice is pending.
     pub fn notice_due(&self, entry: &Membership) -> Option<Time> {
         let saved = self.by_key(entry.key).filter(|_| entry.is_pending())?;
         Some(entry.since.plus(saved.audience.settle))
     }
 
-    /// Takes the next notice or date that is due from a record that has caught up, and marks it as announced. The caller must
-    /// store the record together with the signal's effects. Notices and dates that are too late are dropped instead.
+    /// Returns the next audience notice or date signal that is due, and marks it as sent. Any that are too late are
+    /// dropped. The caller must run [`Audiences::catch_up`] first, and store the record together with the signal's
+    /// effects.
     pub fn take_notice(&self, customer: &mut Customer, now: Time) -> Option<Signal> {
         let before = customer.audiences.clone();
         if before.due().is_none_or(|due| due > now) {

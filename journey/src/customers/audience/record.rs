@@ -9,13 +9,12 @@ use std::sync::Arc;
 pub struct Key(pub u32);
 
 impl Key {
-    /// The key of the audience with this name.
     pub fn of(name: &str) -> Key {
         Key(xxhash_rust::xxh3::xxh3_64(name.as_bytes()) as u32)
     }
 }
 
-/// A customer's place in an audience that they are in, have just left or will join.
+/// A customer's state in an audience that they are in, have just left or will join.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Membership {
     /// The audience.
@@ -28,7 +27,7 @@ pub struct Membership {
     pub since: Time,
     /// When `member` will change without any input.
     pub next: Option<Time>,
-    /// Why journeys did or did not hear of the last change.
+    /// Why journeys were or were not notified of the last change.
     pub cause: Cause,
 }
 
@@ -44,7 +43,7 @@ impl Membership {
         }
     }
 
-    /// Records a change. Unless its cause is [`Cause::Live`], journeys will not hear of it.
+    /// Records a change. Journeys will be notified only if its cause is [`Cause::Live`].
     pub(super) fn change(&mut self, member: bool, cause: Cause, at: Time) {
         (self.member, self.cause, self.since) = (member, cause, at);
         if cause != Cause::Live {
@@ -52,13 +51,13 @@ impl Membership {
         }
     }
 
-    /// Whether journeys have yet to hear of the last change.
+    /// Whether journeys have yet to be notified of the last change.
     pub fn is_pending(&self) -> bool {
         self.member != self.announced
     }
 }
 
-/// Why journeys did or did not hear of a change of membership.
+/// Why journeys were or were not notified of a membership change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cause {
     /// A live signal or the passing of time caused the change, so it is announced.
@@ -71,7 +70,7 @@ pub enum Cause {
     Past,
     /// A manual or backfilled merge, or an unlink, caused the change.
     Merge,
-    /// Its notice was dropped for being too late.
+    /// The notice was dropped for being too late.
     Late,
     /// The change was announced, but a journey refused the entry.
     Refused,
@@ -86,7 +85,8 @@ pub struct ArmedDate {
     pub next: Option<Time>,
     /// The day of the last occurrence that fired, without the rule's offset, as midnight in UTC.
     pub fired: Option<Time>,
-    /// The local time that `next` stands for, as if it were UTC. Set from feature level 10, if the rule reads the zone.
+    /// `next` on the customer's wall clock, encoded as UTC. It identifies the occurrence if their time zone changes.
+    /// Set from feature level 10, if the rule reads the customer's zone.
     pub local: Option<Time>,
     /// A hash of the rule's schedule, which finds the rule again if an edit changes its key. Set from feature level 10.
     pub schedule: Option<u64>,
@@ -101,7 +101,7 @@ pub struct Record {
     pub position: u64,
     /// When the record last changed.
     pub at: Time,
-    /// Since when the customer has been known; `None` until their first evaluation.
+    /// When the customer was first seen; `None` until their first evaluation.
     pub known_since: Option<Time>,
     /// The memberships, in key order.
     pub entries: Vec<Membership>,
@@ -109,7 +109,7 @@ pub struct Record {
     pub tallies: Vec<Tally>,
     /// The state of date entries.
     pub dates: Vec<ArmedDate>,
-    /// The audiences that the customer has left quietly during a run. From feature level 10.
+    /// The audiences that the customer left during a run without journeys being notified. Stored from feature level 10.
     pub departures: Vec<Departure>,
     /// When the next membership change, notice, departure or date entry is due.
     pub due: Option<Time>,
@@ -117,7 +117,8 @@ pub struct Record {
     pub dropped: u32,
 }
 
-/// A customer's memberships, measures and armed dates. Cloning is cheap, and the default takes no memory.
+/// A customer's audience memberships, tallies and scheduled date entries. Cloning is cheap, and the default does not
+/// allocate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Memberships(Option<Arc<Record>>);
 
@@ -149,18 +150,17 @@ impl Memberships {
         Arc::make_mut(self.0.get_or_insert_default())
     }
 
-    /// Whether nothing is stored.
     pub fn is_empty(&self) -> bool {
         self.0.is_none()
     }
 
-    /// Whether the customer is in an audience, including a change that is due but has not been decided yet.
+    /// Whether the customer is in an audience at `now`, allowing for a change that is due but has not been recorded
+    /// yet.
     pub fn is_member(&self, key: Key, now: Time) -> bool {
         self.get(key)
             .is_some_and(|entry| entry.member != entry.next.is_some_and(|next| next <= now))
     }
 
-    /// The entry for an audience.
     pub fn get(&self, key: Key) -> Option<&Membership> {
         let entries = self.entries();
         let place = entries.binary_search_by_key(&key, |entry| entry.key);
@@ -178,12 +178,11 @@ impl Memberships {
         members.map(|entry| entry.key)
     }
 
-    /// The state of date entries.
     pub fn dates(&self) -> &[ArmedDate] {
         &self.record().dates
     }
 
-    /// When the record next needs to catch up, or has a notice to take.
+    /// When the next membership change, notice, departure or date entry is due.
     pub fn due(&self) -> Option<Time> {
         self.record().due
     }
@@ -196,7 +195,7 @@ impl Memberships {
 }
 
 impl Record {
-    /// The tally with a key, which is added if it is missing.
+    /// Returns the tally for `key`, creating it if necessary.
     pub(super) fn tally_mut(&mut self, key: u64) -> &mut Tally {
         let place = self.tallies.binary_search_by_key(&key, |tally| tally.key);
         let place = place.unwrap_or_else(|place| {

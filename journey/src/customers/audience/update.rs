@@ -17,10 +17,12 @@ pub fn is_recent(occurred: Time, now: Time) -> bool {
 }
 
 impl Audiences {
-    /// Brings a record up to date: first with new revisions, quietly and as of the time that each was saved, and then with
-    /// the time up to `now`. The result therefore does not depend on when this is called.
+    /// Brings a record up to date. New audience revisions are applied first, each as of the time that it was saved and
+    /// without notifying journeys. The changes that fell due up to `now` follow. The result therefore does not depend
+    /// on when this is called.
     ///
-    /// Returns `false` if the record only gained the stamp of the definitions, which need not be stored.
+    /// Returns `false` if at most bookkeeping changed, such as the definitions' fingerprint, so the record need not be
+    /// stored.
     pub fn catch_up(&self, customer: &mut Customer, fill: Fill, now: Time) -> bool {
         let before = customer.audiences.clone();
         let is_current = self.is_current(customer);
@@ -45,7 +47,7 @@ impl Audiences {
                 .has_same_contents(customer.audiences.record())
     }
 
-    /// Marks a record that has no past as current, so that its first signal evaluates every audience.
+    /// Marks a new customer's record as up to date, so that their first signal evaluates every audience.
     pub fn begin(&self, customer: &mut Customer) {
         customer.audiences = Memberships::default();
         if !self.is_empty() {
@@ -53,7 +55,8 @@ impl Audiences {
         }
     }
 
-    /// Evaluates everything again, quietly, after something other than a signal has changed a record that has caught up.
+    /// Re-evaluates every audience after something other than a signal has changed an up-to-date record. Journeys are
+    /// not notified unless `cause` is [`Cause::Live`].
     pub fn reevaluate(&self, customer: &mut Customer, cause: Cause, now: Time) {
         if self.is_empty() {
             return;
@@ -67,8 +70,8 @@ impl Audiences {
         self.finish(customer, &before, now);
     }
 
-    /// Replaces tallies in a record that has caught up, because an unlink has changed its history.
-    /// [`Audiences::reevaluate`] must follow.
+    /// Replaces an up-to-date record's tallies after an unlink has changed its history. Call [`Audiences::reevaluate`]
+    /// next.
     pub fn recount(&self, customer: &mut Customer, fill: Fill) {
         if self.is_empty() {
             return;
@@ -80,7 +83,7 @@ impl Audiences {
         }
     }
 
-    /// Moves the times that a wrong clock left in the future back to `now`, in a record that has caught up.
+    /// Moves the times that a wrong clock left in the future back to `now`. Call [`Audiences::catch_up`] first.
     pub fn rewind(&self, customer: &mut Customer, now: Time) {
         if self.is_empty() {
             return;
@@ -110,7 +113,8 @@ impl Audiences {
 
     /// Updates a record for a signal, whose `change` has been applied. Returns whether the memberships changed.
     ///
-    /// A record that is not current is left alone: the caller has established that the signal does not concern it.
+    /// A record that is behind the definitions is left alone: the caller has checked that the signal cannot affect its
+    /// memberships.
     pub(crate) fn observe(
         &self,
         customer: &mut Arc<Customer>,
@@ -175,7 +179,8 @@ impl Audiences {
         let record = customer.audiences.edit();
         let (position, changed_at) = (record.position, record.at);
         record.entries.retain(|e| self.by_key(e.key).is_some());
-        // The period of a measure that is gone is unknown, so its gap may have closed at any time.
+        // Note whether a tally that is being dropped had missing history. Its measure's period is no longer known, so
+        // any join that is due may just be that gap leaving the period (see `cause_of_due`).
         let mut tallies = record.tallies.iter();
         let drops_gap = tallies.any(|t| t.gap.is_some() && !self.tracked.contains_key(&t.key));
         record.tallies.retain(|t| self.tracked.contains_key(&t.key));
@@ -188,14 +193,15 @@ impl Audiences {
             let Some((_, at)) = newest.filter(|(revision, _)| *revision > position) else {
                 continue;
             };
-            // An owner whose catalog was behind may have announced later changes, which must not happen again.
+            // Never evaluate as of a time before the record's last change. A shard owner with a stale catalog may have
+            // announced changes after this revision was saved, and they would be announced again.
             let at = at.max(changed_at).min(now);
             // First apply any change that was already due under the previous revision, so that it is not attributed to the new revision.
             let entry = customer.audiences.get(saved.audience.key()).copied();
             if let Some(entry) = entry
                 && let Some(due) = entry.next.filter(|due| *due <= at)
             {
-                // If this revision has the same join due, it does not depend on a measure that is gone.
+                // If the new revision predicts the same join at the same time, the dropped tally cannot have caused it.
                 let may_close_gap = drops_gap
                     && saved.audience.assess(customer, due.plus(Span(-1))) != (false, Some(due));
                 let cause = cause_of_due(saved, &customer.audiences, due, may_close_gap);
@@ -217,7 +223,7 @@ impl Audiences {
         record.known_since = Some(known_since.unwrap_or(now));
         for (measure, mut tally) in fill.tallies {
             let old = record.tally_mut(tally.key);
-            // Only an upgrade fills a tally that the record has been keeping.
+            // An existing tally is recounted only on an upgrade. Preserve what it counted from signals since deleted.
             if !old.is_empty() || self.tracked[&tally.key].revision <= position {
                 measure.keep_lost(&mut tally, old, fill.earliest);
             }
@@ -225,7 +231,7 @@ impl Audiences {
         }
     }
 
-    /// Makes the changes that were due by `now`, each as of its own time.
+    /// Applies the membership changes that were due by `now`, each as of its due time.
     fn advance(&self, customer: &mut Customer, now: Time) {
         let overdue = |entry: &Membership| {
             let due = entry.next.filter(|due| *due <= now)?;
@@ -266,8 +272,9 @@ impl Audiences {
     }
 }
 
-/// The cause of a change that falls due without an input. Someone who joins when a gap in their history closes may have
-/// qualified all along, so that join only completes the audience's first evaluation.
+/// The cause of a membership change that happens through time alone. A customer who joins just as their missing history
+/// leaves the measure's period may have qualified all along, so that join is attributed to the definition and starts no
+/// journey.
 fn cause_of_due(saved: &Saved, memberships: &Memberships, due: Time, drops_gap: bool) -> Cause {
     let audience = &saved.audience;
     let joins = memberships

@@ -12,10 +12,10 @@ use crate::plan::Catalog;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The ended broadcasts that a customer has had.
+/// The ended broadcasts that a customer took part in.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Archive {
-    /// The broadcasts' sorted batch numbers, by the customer hash and run of their execution IDs.
+    /// The broadcasts' sorted batch numbers, grouped by the `customer` and `run` fields of their [`ExecutionId`].
     pub groups: BTreeMap<(u64, u32), Vec<u64>>,
     /// The highest run number among the archived runs. History still uses these numbers, so they must not be reused.
     pub highest_run: u32,
@@ -24,7 +24,7 @@ pub struct Archive {
 /// A run that moves to the archive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ArchivedRun {
-    /// The number of its broadcast's batch.
+    /// The number of the batch that enrolled the broadcast's recipients.
     pub batch: u64,
     pub execution: ExecutionId,
 }
@@ -73,7 +73,7 @@ impl Customer {
             let execution = run.id(workspace, &self.key);
             is_settled.then_some(ArchivedRun { batch, execution })
         };
-        // After a merge, only the latest run of a broadcast had the email.
+        // A merge can leave several runs of one broadcast, of which only the latest may send the email.
         let is_latest = |run: &&Run| {
             let mut all = self.runs.iter();
             all.all(|other| other.run <= run.run || other.journey != run.journey)
@@ -85,7 +85,7 @@ impl Customer {
             .collect()
     }
 
-    /// Replaces runs, and the marks of their batches, with entries in the archive.
+    /// Moves runs to the archive, and removes their batches from the customer's activity summary.
     pub(crate) fn archive(&mut self, runs: &[ArchivedRun]) {
         let archive = Arc::make_mut(self.broadcasts.get_or_insert_default());
         for &ArchivedRun { batch, execution } in runs {

@@ -18,7 +18,8 @@ pub const UNSUBSCRIBED_SIGNAL: &str = "email.unsubscribed";
 pub const SUBSCRIBED_SIGNAL: &str = "email.subscribed";
 /// The signal type that reports a change of topics.
 pub const CHANGED_SIGNAL: &str = "email.preferences.changed";
-/// The lower bound for the time of consent that was recorded by a faulty clock, if no better bound is known. Such consent overrides no opt-out.
+/// Used as the earliest possible time of consent that a faulty clock recorded, if nothing better is known. It precedes
+/// every opt-out, so such consent overrides none.
 pub const UNKNOWN_TIME: Time = Time(0);
 
 /// Whether this module manages the attribute. Such attributes don't count towards a record's limits.
@@ -100,7 +101,8 @@ pub fn unsubscribed_at(customer: &Customer) -> Option<Time> {
     let stored = customer.attributes.iter().filter(|(name, attribute)| {
         is_flag(name)
             && matches!(flag(&attribute.value), Flag::Yes | Flag::Invalid)
-            // Consent resets only the lower-case attribute.
+            // Resubscribing resets only `unsubscribed`, so a variant such as `Unsubscribed` counts only if it is newer
+            // than the consent.
             && (*name == UNSUBSCRIBED || consent.is_none_or(|at| at < attribute.occurred))
     });
     stored.map(|(_, attribute)| attribute.occurred).max()
@@ -182,7 +184,8 @@ pub(crate) fn apply(
     } else if flags(signal).any(|value| flag(value) == Flag::No) {
         match unsubscribed_at(customer) {
             Some(opt_out) => {
-                // The opt-out may be stored under another spelling, which this signal overwrites.
+                // The opt-out may be stored as, say, `Unsubscribed`, which this signal may overwrite. Copy it to the
+                // standard name.
                 set(UNSUBSCRIBED, Value::Bool(true), opt_out);
                 notes.push(format!(
                     "`{UNSUBSCRIBED}: false` was ignored: the customer has opted out, and only a signal of type \

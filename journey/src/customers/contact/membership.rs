@@ -1,5 +1,6 @@
-//! Stops the messages of a journey with `exit: leaves` when the customer is not in the audience. The exit itself comes only
-//! after `settle` or at the next move, and too late for an execution that has completed.
+//! Stops the messages of a journey with `exit: leaves` when the customer is not in the audience. The exit rule alone is
+//! not enough: it fires only after the `settle` period or at the next move, and never for a completed execution whose
+//! last message is still pending.
 
 use super::message::Standing;
 use super::screen::Screen;
@@ -46,8 +47,8 @@ impl Screen<'_> {
         standing
     }
 
-    /// Whether the customer is in the audience; `None` if a revision that has yet to reach the customer's record could change the
-    /// answer. Only the record's owner can be sure, because it can read their earlier signals.
+    /// Whether the customer is in the audience. Returns `None` if the record predates a revision of the audience that
+    /// could change the answer. Applying that revision may need the customer's history, which is not available here.
     fn is_member(&self, audience: &str) -> Option<bool> {
         let is_in = |customer: &Customer| customer.audiences.is_member(Key::of(audience), self.now);
         let recorded = is_in(self.customer);

@@ -1,6 +1,7 @@
 //! Actions that contact a customer: whom a message is for, and whether it is still wanted when its turn comes.
 //!
-//! Both follow from the execution's state and its journey, so they need no stored mark and any owner reaches the same answer.
+//! Both are derived from the execution's state and its journey, so nothing extra is stored, and a new shard owner
+//! reaches the same answer.
 
 use super::reader::is_own_address;
 use crate::action_kind::Destination;
@@ -60,7 +61,7 @@ pub fn has_preferences_link(source: &str) -> bool {
 pub struct MessageOptions {
     /// Marks a transactional message, such as a receipt, which ignores opt-outs, caps, quiet hours and exits.
     pub required: bool,
-    /// The email goes to staff. By default, an email to a fixed address does.
+    /// Whether the email goes to staff. If unset, it does when it has a fixed address that is not the customer's.
     pub internal: Option<bool>,
     /// Whether to withdraw the message if the customer leaves the stage first. By default, the messages of a `repeat` or `remind` are withdrawn.
     pub only_in_stage: Option<bool>,
@@ -82,12 +83,12 @@ pub enum Standing {
     Withdrawn(String),
 }
 
-/// The action at a place.
+/// Finds an action by its [`Place`] in the definition.
 pub fn action_at<'a>(compiled: &'a Compiled, place: &str) -> Option<&'a Action> {
     compiled.actions().find(|action| action.place == place)
 }
 
-/// Whether an execution can still come to an action, whichever way its future conditions turn out.
+/// Whether an execution could still reach an action, assuming that any condition on the way may hold.
 pub fn lies_ahead(compiled: &Compiled, action: &Action, execution: &Execution) -> bool {
     let Place { stage, part, .. } = Place::parse(&action.place);
     let number = |name: &str| compiled.by_name.get(name).copied();
@@ -104,8 +105,8 @@ pub fn lies_ahead(compiled: &Compiled, action: &Action, execution: &Execution) -
 
 /// Whether an email goes to staff rather than to the customer.
 ///
-/// A computed address counts as the customer's unless the journey says otherwise, because a wrong guess the other way would
-/// ignore their opt-out.
+/// A computed address counts as the customer's unless the journey says otherwise, because mistaking a customer for
+/// staff would bypass their opt-out.
 pub fn is_internal(action: &Action, customer: &Customer) -> bool {
     let fixed_elsewhere = || {
         let fixed = action.to.as_ref().filter(|to| to.is_plain());
@@ -160,7 +161,8 @@ fn withdrawn(
     if action.options.required && action.options.only_in_stage != Some(true) {
         return None;
     }
-    // An exit runs the last stage's `leave` actions. A journey deadline also runs its own, which belong to no stage.
+    // Messages that the ending itself caused are still sent: the last stage's `leave` actions, and the actions of a
+    // journey deadline, which belong to no stage.
     let on_leaving = part == Part::Leave && stage == Some(here);
     let why = match execution.status {
         _ if journey == JourneyState::Dropped => "the journey was deactivated",
@@ -179,7 +181,8 @@ fn withdrawn(
     Some(why.to_owned())
 }
 
-/// Whether only a timer leads from `stage` to `here`. The last round of a `repeat` is often due together with that timer.
+/// Whether only a timer leads from `stage` to `here`. The last round of a `repeat` is often due at the same time as
+/// that timer, and its message should still be sent.
 fn left_by_time(compiled: &Compiled, stage: &Stage, here: &str) -> bool {
     let here = compiled.by_name.get(here).copied();
     let transitions = stage.transitions.iter().filter(|t| t.to == here);

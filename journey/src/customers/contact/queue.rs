@@ -5,8 +5,8 @@ use crate::execution::{Execution, Owed};
 use crate::owed::predecessors;
 use crate::time::{Span, Time};
 
-/// How far a postponed message may overrun its limit. An attempt always starts a little after it is due, so a cap that clears
-/// just in time would otherwise make the message wait in vain.
+/// How far a postponed message may overrun its `max_delay`. Attempts start slightly late, so without this margin a
+/// message could wait for a cap that clears just in time, and then be skipped anyway.
 pub(super) const GRACE: Span = Span::from_seconds(15 * 60);
 
 /// What a cap needs to know about a message before it postpones it.
@@ -16,7 +16,7 @@ pub struct Position {
     pub since: Option<Time>,
     /// When the postponed messages that this message must not overtake are next due.
     pub ahead: Option<Time>,
-    /// The number of the customer's newer pending actions on its channel.
+    /// How many newer actions are pending for the customer on the same channel.
     pub newer: usize,
 }
 

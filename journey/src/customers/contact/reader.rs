@@ -1,6 +1,8 @@
-//! Who reads an email, and therefore whom its unsubscribe link, opens and clicks speak for.
+//! Works out whether an email's recipient is the customer, and so whether its opens, clicks and unsubscribes count as
+//! theirs.
 //!
-//! This never decides whether an email is sent: unless it is internal, the customer's opt-out stops it.
+//! The result never decides whether an email is sent. The customer's opt-out applies to every email that is neither
+//! internal nor required.
 
 use crate::compiled::Action;
 use crate::customer::Customer;
@@ -14,9 +16,9 @@ const OWN_WORDS: &str = "customer user subscriber profile own work business home
     payload object attributes identifiers traits properties";
 /// Words that mean the customer unless they have another address: a seller's `buyer_email` is not their own.
 const PARTIES: &str = "client member lead buyer applicant guest";
-/// Words that fit the customer as well as someone else.
+/// Words in a field name that could mean either the customer or someone else.
 const NEUTRAL_WORDS: &str = "to recipient contact account billing invoice shipping notification";
-/// Words for colleagues.
+/// Words in a field name that mean a member of staff.
 const ROLES: &str = "owner manager agent assignee assigned rep staff csm advisor adviser approver reviewer sales \
     support team supervisor";
 
@@ -47,7 +49,7 @@ impl Reader {
                 false => Reader::Other,
             };
         };
-        // A variable's name says nothing about whose address it holds.
+        // Liquid tags can assign variables, whose names say nothing about whose address they hold.
         if computed.needs_liquid() && computed.source.contains("{%") {
             return Reader::Unconfirmed;
         }
@@ -128,7 +130,7 @@ impl Wording {
     }
 
     fn of(path: &str) -> Wording {
-        // The application in `Support.Ticket.email` says nothing about the reader.
+        // Skip the application name: `Support` in `Support.Ticket.email` does not mean that the reader is staff.
         let names = match path.split_once('.') {
             Some((_, rest)) if rest.contains('.') => rest,
             _ => path,
@@ -205,7 +207,7 @@ mod tests {
     fn only_evidence_makes_the_reader_the_customer() {
         let [ann, anonymous] = [("email", "ann@example.org"), ("id", "7")]
             .map(|(name, value)| Customer::new(Identifier::new(name, value).unwrap()));
-        // The reader of another address, for a customer with an address of their own and for one without.
+        // Each case gives the expected reader of bo@example.com for Ann, and for a customer with no address.
         for (to, expected) in [
             ("{{ customer.email }}", [Own, Own]),
             (

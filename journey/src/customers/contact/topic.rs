@@ -19,7 +19,7 @@ pub struct Topic {
     description: String,
     #[serde(default)]
     default: Subscription,
-    /// By language tag.
+    /// The translated title and description, by language tag.
     #[serde(default)]
     translations: BTreeMap<String, Translation>,
 }
@@ -110,7 +110,6 @@ impl ContactPolicy {
         self.topics.as_deref().unwrap_or_default()
     }
 
-    /// The topic with this name.
     pub fn topic(&self, name: &str) -> Option<&Topic> {
         self.topics().iter().find(|topic| topic.topic == name)
     }
@@ -132,7 +131,7 @@ impl ContactPolicy {
         })
     }
 
-    /// The topic of a message.
+    /// A message's topic. A call's own `topic` takes precedence, but only if the policy defines it.
     pub fn topic_of<'a>(&self, options: &'a MessageOptions) -> Option<&'a str> {
         let own = options.call_topic.as_deref();
         own.filter(|name| self.topic(name).is_some())

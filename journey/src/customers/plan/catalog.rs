@@ -1,4 +1,4 @@
-//! The definitions that a turn reads.
+//! The workspace definitions needed to process a customer's input.
 
 use crate::activity::Watchers;
 use crate::audience::Audiences;
@@ -20,7 +20,6 @@ pub trait Catalog {
         self.live(journey)
     }
 
-    /// One version of a journey.
     fn version(&self, journey: &str, version: u32) -> Option<Arc<Compiled>>;
 
     /// The journeys whose live version has an entry rule for this signal type, in a fixed order. Uses an index.
@@ -50,12 +49,12 @@ pub trait Catalog {
         false
     }
 
-    /// The journeys whose live version counts facts from before its entry, in a fixed order.
+    /// The journeys whose live version has a `lookback`, in a fixed order.
     fn looking_back(&self) -> Vec<String> {
         Vec::new()
     }
 
-    /// The types and filters that any version of a journey watches.
+    /// The signal types and filters that any journey version uses in `happened` or `idle`.
     fn watchers(&self) -> &Watchers {
         Watchers::none()
     }
@@ -105,7 +104,7 @@ pub enum JourneyState {
 pub struct TypeIndex {
     /// The journeys that each type can start.
     pub entries: BTreeMap<String, Vec<String>>,
-    /// The journeys that count facts from before their entry.
+    /// The journeys that have a `lookback`.
     pub looking_back: Vec<String>,
     /// The types that a split's metric counts, in any version. The split's customers may have left the journey long ago.
     pub measured: BTreeSet<String>,

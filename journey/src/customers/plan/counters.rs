@@ -20,8 +20,8 @@ struct Counter {
 pub struct DateCounters(Vec<Vec<Counter>>);
 
 impl DateCounters {
-    /// Adds the next version. Unless it `keeps_names`, a cap continues the latest count of the same schedule, or else that
-    /// of a rule with the same `date` which it replaces.
+    /// Adds the next version. With `keeps_names`, its counters keep their compiled names. Otherwise each cap inherits
+    /// the latest counter with the same schedule or, failing that, the previous version's counter with the same `date`.
     pub fn add(&mut self, version: &Compiled, keeps_names: bool) {
         let mut new = Vec::new();
         for entry in &version.entry {
@@ -60,7 +60,7 @@ impl DateCounters {
         self.0.push(new);
     }
 
-    /// The name under which a counter of the last version is counted.
+    /// The stored name of the latest version's counter that the compiler named `compiled`.
     pub(crate) fn name<'a>(&'a self, compiled: &'a str, is_daily: bool) -> &'a str {
         let mut last = self.0.last().into_iter().flatten();
         let found = last.find(|c| c.is_daily == is_daily && c.compiled == compiled);
@@ -80,7 +80,7 @@ impl DateCounters {
 }
 
 impl Counter {
-    /// Passes this count to the first matching cap that has none, unless another already continues it.
+    /// Gives this counter's stored name to the first unnamed counter in `new` that matches, unless one already has it.
     fn pass_on(&self, new: &mut [Counter], matches: impl Fn(&DateRule) -> bool) {
         let is_alike = |c: &Counter| c.is_daily == self.is_daily;
         if !new.iter().any(|c| is_alike(c) && c.name == self.name)

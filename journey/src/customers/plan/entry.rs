@@ -19,7 +19,8 @@ impl Compiled {
             .any(|on| on == signal_type)
     }
 
-    /// A rule's `per_day` on the day that has `at`, in the workspace's time zone. Each day has a counter of its own.
+    /// A rule's `per_day` cap for the day that contains `at`, in the workspace's time zone. Each day has its own
+    /// counter.
     pub fn daily_cap(&self, rule: &CompiledEntry, at: Time) -> Option<EntryCap> {
         let cap = rule.per_day.as_ref()?;
         let zone = self.base.formats.workspace_zone.clone();
@@ -42,8 +43,8 @@ pub(super) fn daily_cap(
     compiled.daily_cap(rule, at).filter(|_| !signal.history)
 }
 
-/// Why a notice may not start a journey with these runs. This stops a journey that changes the audience it entered on from
-/// looping.
+/// The reason for refusing a `joins` or `leaves` entry that comes too soon after the customer's last entry. Without
+/// this limit, a journey that changes its own entry audience could loop.
 pub(super) fn too_soon(signal: &Signal, runs: &[&Run], at: Time) -> Option<String> {
     notice_of(&signal.kind)?;
     let started = runs.iter().map(|run| run.started).max()?;

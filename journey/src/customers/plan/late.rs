@@ -30,8 +30,8 @@ fn sent_at(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     (!is_day).then_some(time)
 }
 
-/// The time to remember for a run that this signal has ended. Returns `None` for a type that also starts the journey, because two
-/// orders may arrive in either order.
+/// The time to remember for a run that this signal has ended. Returns `None` if the signal's type also starts the
+/// journey: if purchases both end and start runs, one that arrives out of order is still a valid entry.
 pub(crate) fn ending(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     sent_at(compiled, signal).filter(|_| !compiled.starts_on(&signal.kind))
 }

@@ -29,7 +29,7 @@ pub struct Context<'a> {
     pub is_swept: &'a dyn Fn() -> bool,
     /// The answer to [`Need::Activity`]. The caller may keep it until the definitions change.
     pub activity: Option<&'a Activity>,
-    /// The answers to this turn's other needs.
+    /// The data fetched for every other [`Need`].
     pub fetched: &'a Fetched,
 }
 
@@ -41,26 +41,27 @@ pub struct Record<'a> {
     pub executions: &'a [Arc<Execution>],
     /// The time of the last turn.
     pub last_at: Time,
-    /// Whether the record only stands in for an erased one.
+    /// Whether the record is only the placeholder left by an erasure.
     pub is_vacant: bool,
 }
 
 /// Data that the caller must add to the [`Context`] before it prepares the turn again.
 #[derive(Debug)]
 pub enum Need {
-    /// The customer's earlier signals, for audiences that the record has not seen.
+    /// The customer's earlier signals, for audiences that have changed since the record was last evaluated.
     Fill,
-    /// A [summary](crate::activity::Summary) of the customer's earlier signals, for watchers that the record has not seen.
+    /// A [summary](crate::activity::Summary) of the customer's earlier signals, because journeys now watch other types
+    /// or filters.
     Activity,
-    /// The times of the signals that may have kept an imported execution active.
+    /// The times of the signals that may have restarted an imported execution's `idle` timer.
     Times(Times),
-    /// A place under the cap of an entry rule.
+    /// A reservation under an entry rule's `at_most` or `per_day` cap.
     Place(Box<Reservation>),
-    /// The last state of an execution that has ended and is settled.
+    /// The final state of an ended execution that is no longer in [`Record::executions`].
     Ended(ExecutionKey),
 }
 
-/// A request for a place under a cap. Repeating it must not take a second place.
+/// A request to count one entry against an entry cap. Repeating the request must not count it twice.
 #[derive(Debug)]
 pub struct Reservation {
     /// The execution that would start.
@@ -69,7 +70,8 @@ pub struct Reservation {
     pub cap: EntryCap,
     /// The time of the entry, if the cap is a `per_day`.
     pub day: Option<Time>,
-    /// The rule's `at_most`. Once that is full, a day's place is granted without being counted.
+    /// The rule's `at_most` cap. Once that is full the entry will be refused anyway, so a `per_day` request is granted
+    /// without being counted.
     pub total: Option<EntryCap>,
 }
 
@@ -161,7 +163,8 @@ impl Context<'_> {
         }
     }
 
-    /// Adds the signals that arrived before a journey watched them to the record, and returns the change.
+    /// Backfills the customer's activity with the signals that arrived before any journey watched them. Returns the
+    /// additions.
     pub(super) fn recall(&self, customer: &mut Arc<Customer>) -> Result<Activity, Need> {
         let watchers = self.catalog.watchers();
         if watchers.is_current(&customer.activity) {

@@ -1,4 +1,4 @@
-//! Sets entries aside while their journey is [paused](crate::waiting), and takes them once it is active.
+//! Queues entries while their journey is [paused](crate::waiting), and releases them once it is active.
 
 use super::{Changes, Context, DecisionPart, Input, Need, Outcome, Prepared, Purpose, Turn};
 use crate::audience::{Key, LATEST_NOTICE, notice_of};
@@ -50,7 +50,8 @@ pub(super) fn set_aside(
     let mut journeys = changes.customer.queued_journeys();
     for part in planned.iter() {
         let pause = context.catalog.pause(part.journey());
-        // A resent signal may be meant for the stage or run that follows an overdue timer.
+        // Timers are held while signals are resent after a restore. Such a signal may have to queue too, if it is meant
+        // for the stage or run that follows an overdue timer.
         if pause.entries_wait
             || (matches!(part, PlanPart::Existing { .. })
                 && context.catalog.holds_timers(part.journey()))
@@ -74,7 +75,8 @@ pub(super) fn set_aside(
             continue;
         };
         let customer = &changes.customer;
-        // Half of the room is reserved for signals that move a run, so that page views and cart updates cannot crowd out an order.
+        // Half of the queue is reserved for signals that move a run, so that page views and cart updates cannot crowd
+        // out an order.
         let live = context.catalog.entering(&journey, context.key);
         let live = live
             .map(|(_, live)| live)
@@ -94,7 +96,7 @@ pub(super) fn set_aside(
             // Imported history starts its runs at once, because it causes no actions.
             PlanPart::Enter { .. } => signal.history,
             PlanPart::Ended { .. } => false,
-            // It is better for a run to get a signal out of order than to miss it.
+            // If the queue is full, deliver the signal now: getting it out of order is better than missing it.
             PlanPart::Existing { .. } => is_named && !fits,
             PlanPart::Refused { .. } => true,
         });
@@ -171,9 +173,10 @@ fn waiting(
     let parts = || planned.iter().filter(|part| part.journey() == journey);
     let enters = !signal.history && parts().any(|part| matches!(part, PlanPart::Enter { .. }));
     let runs = || parts().filter_map(|part| execution(context, part));
-    // A run may end before it gets the signal, which then starts the next.
+    // The current run may end before the signal is released, in which case the signal starts the next run.
     let may_enter = !signal.history && live.starts_on(&signal.kind) && runs().next().is_some();
-    // A resent signal first arrived at about its event time, but keeps its place behind the runs and signals before it.
+    // For a signal resent after a restore, use its event time as the original arrival time, but never order it before
+    // an existing run or a queued signal.
     let arrival = match catalog.holds_timers(journey) {
         true => runs()
             .map(|run| run.started.occurred)
@@ -239,7 +242,8 @@ pub(super) fn release(
     journey: &str,
 ) -> Result<Prepared, Need> {
     let Moment { at, level, .. } = context.moment;
-    // The step is chosen from the stored record, so that it is the one that the scheduler has seen.
+    // Choose the step from the stored record rather than the updated `customer`, so that it matches what the scheduler
+    // saw.
     let next = context.record.and_then(|record| {
         let queue = Queue {
             catalog: context.catalog,

@@ -63,13 +63,14 @@ pub enum Input<'a> {
     Release(&'a ExecutionKey),
     /// Ends an import. Its [`Replay`](super::Replay) fires the timers that are overdue.
     EndHistory,
-    /// Like `EndHistory`, after which the live executions that the import affected try their conditions.
+    /// Like `EndHistory`, but the live executions that the import affected then re-evaluate their conditions.
     Wake,
-    /// Updates the memberships, and processes at most one notice or date.
+    /// Updates the audience memberships, and processes at most one audience notice or date entry that is due.
     Audiences,
     /// Only updates the memberships.
     CatchUp {
-        /// Whether to take new definitions even if a sweep has found that they change nothing.
+        /// Whether to apply new audience definitions even if the background sweep found that they don't affect this
+        /// record.
         force: bool,
     },
 }
@@ -143,7 +144,7 @@ pub struct Delivery<'a> {
     pub signal: &'a Signal,
     /// The identifiers that could not be linked; `None` if linking does not apply to the signal.
     pub conflicts: Option<&'a [Conflict]>,
-    /// If set, the signal reaches no other running execution, but can still start new ones.
+    /// If set, the only running executions that receive the signal. It can still start new ones.
     pub only: Option<&'a [Arc<Execution>]>,
 }
 

@@ -1,4 +1,4 @@
-//! The turns that imported history has left overdue, and that come before the customer's next input.
+//! Fires the timers that imported history has left overdue, before the customer's next input is processed.
 
 use super::{ExecutionKey, Input};
 use crate::decide::Moment;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// Lists the overdue turns, one at a time, because each can cause the next.
 #[derive(Default)]
 pub struct Replay {
-    /// Timers that are due later keep waiting for more history.
+    /// Timers due after this time do not fire yet, because more imported signals may precede them.
     until: Option<Time>,
     only: Option<ExecutionKey>,
     /// The executions woken so far; `None` if this replay only fires timers.
@@ -28,7 +28,6 @@ pub struct Overdue {
 }
 
 impl Overdue {
-    /// The turn's input.
     pub fn input(&self) -> Input<'_> {
         match &self.timer {
             Some(timer) => Input::timer(&self.execution, timer),
@@ -62,7 +61,8 @@ impl Replay {
         Some(replay)
     }
 
-    /// The next turn, given the executions as the previous one left them: timers in order of due time, and then wakes.
+    /// The next overdue turn, given the executions' current states. Timers fire in order of due time, and then
+    /// executions are woken to re-evaluate their conditions.
     pub fn next(&mut self, executions: &[Arc<Execution>], now: Time) -> Option<Overdue> {
         let until = self.until.map_or(now, |until| until.min(now));
         let mut all = executions.iter().map(|e| &**e);

@@ -1,8 +1,9 @@
 //! Chooses the next waiting signal to release, and the runs that get it.
 //!
-//! A run's waits start on activation, so it is behind where it would be without the pause. A signal that arrived after one of
-//! those waits would have ended stays queued until the run gets there. It delays neither other runs, nor a later signal that
-//! the run can use at once.
+//! A run whose entry was queued starts its timers only when the journey is activated, so it lags behind where it would
+//! be without the pause. If its first stage waits a day, and a signal for the second stage arrived after two days, that
+//! signal stays queued until the run gets there. It delays neither other runs, nor a later signal that the run can use
+//! at once.
 
 use super::{Taken, Waiting};
 use crate::action_kind::Destination;
@@ -54,7 +55,8 @@ impl Queue<'_> {
             return Some(step);
         }
         let (_, live) = catalog.entering(self.journey, &customer.key)?;
-        // Each run with its version, the last signal that cannot wait, and whether an earlier signal is staying queued for it.
+        // For each run: its version, the index of the last signal that `is_urgent` for it (computed on demand), and
+        // whether an earlier signal is staying queued for it.
         let mut runs = Vec::from_iter(self.runs().filter_map(|run| {
             Some((
                 run,
@@ -78,7 +80,8 @@ impl Queue<'_> {
                 let is_urgent = |w: &&Waiting| {
                     is_urgent(version, customer, run, w) && is_for(version, customer, run, w)
                 };
-                // An entry goes to this run if a later signal does, or two runs would act on that signal.
+                // If a later signal will go to this run now, give it the entry signal too. Left in the queue, the entry
+                // would start a second run, and both would act on the later signal.
                 let mut is_overtaken = || {
                     *last_urgent.get_or_insert_with(|| queue.iter().rposition(is_urgent))
                         > Some(index as usize)
@@ -146,7 +149,8 @@ pub fn is_catching_up(
 
 /// When a timer would have been due without the pause, for a run that has yet to get a signal that arrived at `arrival`.
 ///
-/// A visit's event time is when it would have begun. That is no guide if a later input has overtaken the signal.
+/// The delay caused by the pause is the visit's processing time minus its event time. The start of the run is used
+/// instead for journey-wide timers, and if the visit's event time is later than `arrival`.
 pub(crate) fn unpaused_due(run: &Execution, timer: &Timer, arrival: Time) -> Time {
     let began = match timer.visit == 0 || arrival < run.visit.began.occurred {
         true => &run.started,
@@ -160,7 +164,8 @@ pub(crate) fn unpaused_due(run: &Execution, timer: &Timer, arrival: Time) -> Tim
     timer.due.plus(Span(-delay))
 }
 
-/// Whether a signal would be wasted on a stage that, without the pause, the run would have left by then.
+/// Whether a signal must stay queued because it is meant for a later stage: the current stage has no use for it, and
+/// without the pause the run would have moved on before it arrived.
 pub(crate) fn is_early(
     version: &Compiled,
     customer: &Customer,
