@@ -26,6 +26,8 @@ pub struct Intercepted<M, I> {
     pub interceptor: I,
 }
 
+// A default method would hide the real machine's behaviour from the test.
+#[deny(clippy::missing_trait_methods)]
 impl<M: Machine, I: Interceptor> Machine for Intercepted<M, I> {
     fn apply(&self, at: Position, kind: EntryKind, body: &Bytes) -> Bytes {
         let reply = self.inner.apply(at, kind, body);
@@ -35,6 +37,18 @@ impl<M: Machine, I: Interceptor> Machine for Intercepted<M, I> {
 
     fn cut(&self, at: Position, full: bool) -> Box<dyn Cut> {
         self.inner.cut(at, full)
+    }
+
+    fn needs_full_cut(&self) -> bool {
+        self.inner.needs_full_cut()
+    }
+
+    fn checkpoint_intervals(&self) -> u32 {
+        self.inner.checkpoint_intervals()
+    }
+
+    fn rest(&self) {
+        self.inner.rest();
     }
 
     fn waiting_bytes(&self) -> u64 {
