@@ -338,7 +338,7 @@ impl JsonSchema for Span {
     fn json_schema(generator: &mut SchemaGenerator) -> Schema {
         let map = generator.subschema_for::<Calendar>();
         json_schema!({
-            "description": "A wait: an exact span with s, m, h, d, w (`90s`, `1d12h`; a day is 24 hours), or a map.",
+            "description": "A fixed duration in s, m, h, d or w (`90s`, `1d12h`; a day is 24 hours), or a map.",
             "anyOf": [{ "type": "string" }, map]
         })
     }
@@ -408,9 +408,9 @@ impl JsonSchema for Action {
                 let mut schema = serde_json::json!({
                     "type": "object",
                     "properties": {
-                        "to": { "type": "string", "description": "For whom or what." },
+                        "to": { "type": "string", "description": "The action's recipient or target." },
                         "await": {
-                            "description": "Makes the result a fact, `action.<name>.status`; true takes the kind as the name.",
+                            "description": "Stores the outcome in the fact `action.<name>.status`. With `true`, the name is the action's kind.",
                             "anyOf": [{ "type": "boolean" }, { "type": "string", "pattern": "^[a-z][a-z0-9_]{0,31}$" }]
                         }
                     }
@@ -446,7 +446,7 @@ impl JsonSchema for Action {
             })
             .collect();
         json_schema!({
-            "description": "One action: its kind, and what it needs. Texts may have `{{ expressions }}` in them.",
+            "description": "An action, written as its kind followed by its settings. Text can contain `{{ expressions }}`.",
             "type": "object",
             "properties": kinds,
             "additionalProperties": false,
