@@ -4,8 +4,7 @@ mod archive;
 
 pub use archive::{Archive, ArchivedRun};
 
-use crate::contact::unconfirmed::is_unconfirmed;
-use crate::contact::{EMAIL, consent};
+use crate::contact::{EMAIL, consent, unconfirmed};
 use crate::customer::Customer;
 use crate::reading;
 use crate::time::{Span, Time};
@@ -211,7 +210,7 @@ impl Schedule {
             Some(Exclusion::NoAddress)
         } else if consent::unsubscribed_at(customer).is_some() {
             Some(Exclusion::Unsubscribed)
-        } else if is_unconfirmed(customer) {
+        } else if unconfirmed::blocks(customer, None) {
             Some(Exclusion::Unconfirmed)
         } else if self.local.is_some() && has_passed(self.due(customer)) {
             Some(Exclusion::TimePassed)

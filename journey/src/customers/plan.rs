@@ -116,15 +116,23 @@ pub fn plan(
     signal: &Signal,
     at: Time,
 ) -> Plan {
-    plan_capped(catalog, customer, key, signal, Moment::now(at), &|_, _| {
-        false
-    })
+    plan_capped(
+        catalog,
+        customer,
+        customer.is_some(),
+        key,
+        signal,
+        Moment::now(at),
+        &|_, _| false,
+    )
 }
 
 /// Like [`plan`], but at a given moment and feature level, and skipping the entry rules whose caps are full.
+/// `exists` is false if there is no record, or only the remains of an erased one.
 pub fn plan_capped(
     catalog: &dyn Catalog,
     customer: Option<&Arc<Customer>>,
+    exists: bool,
     key: &Identifier,
     signal: &Signal,
     moment: Moment,
@@ -144,7 +152,7 @@ pub fn plan_capped(
         change.activity.record(IMPORTED, Occurrences::at(time));
     }
     if Feature::SignUps.is_available_at(level) {
-        let mark = unconfirmed::mark(&customer, signal, time);
+        let mark = unconfirmed::mark(&customer, exists, signal, time);
         change.attributes.extend(mark);
     }
     change.latest = customer.newest_identifiers(catalog.identity(), signal, time, level);

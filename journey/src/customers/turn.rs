@@ -125,7 +125,16 @@ fn signal(
     // Apply the signal to the record, and find the executions that it reaches or starts.
     let recalled = record.as_mut().map(|r| context.recall(r)).transpose()?;
     let is_full = |journey: &str, cap: &_| context.fetched.is_full(journey, cap);
-    let mut plan = plan_capped(catalog, record.as_ref(), key, signal, moment, &is_full);
+    let exists = context.living().is_some();
+    let mut plan = plan_capped(
+        catalog,
+        record.as_ref(),
+        exists,
+        key,
+        signal,
+        moment,
+        &is_full,
+    );
     plan.parts.retain(|part| delivery.reaches(part));
     let mut changes = Changes::new(plan.customer, moment);
     changes.change = plan.change;

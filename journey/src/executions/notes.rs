@@ -35,6 +35,8 @@ pub enum NoteKey<'a> {
     /// Marks actions that a delayed timer created for a stage which a queued signal was about to end. The value is the first
     /// event's number, and the note follows the last event.
     Answered,
+    /// Marks an execution that a public form started.
+    FromForm,
 }
 
 impl<'a> NoteKey<'a> {
@@ -48,6 +50,7 @@ impl<'a> NoteKey<'a> {
             Some(("history", "wake")) => NoteKey::Wake,
             Some(("waiting", "untimed")) => NoteKey::Untimed,
             Some(("waiting", "answered")) => NoteKey::Answered,
+            Some(("start", "form")) => NoteKey::FromForm,
             Some(_) => NoteKey::Progress(name),
         })
     }
@@ -60,6 +63,7 @@ impl<'a> NoteKey<'a> {
             NoteKey::Wake => ("history/", "wake"),
             NoteKey::Untimed => ("waiting/", "untimed"),
             NoteKey::Answered => ("waiting/", "answered"),
+            NoteKey::FromForm => ("start/", "form"),
         };
         [VARIABLE_SINCE, group, name].concat()
     }
@@ -191,12 +195,22 @@ pub(crate) fn previous_stage(visit: u32, stage: &str) -> EventKind {
     NoteKey::PreviousStage.write(Value::List(note), false, None)
 }
 
+/// The event that marks an execution as started by a public form.
+pub(crate) fn from_form() -> EventKind {
+    NoteKey::FromForm.write(Value::Bool(true), false, None)
+}
+
 impl Execution {
     fn note(&self, key: NoteKey<'_>) -> Option<&Fact> {
         if self.facts.is_empty() {
             return None;
         }
         self.facts.get(&key.path())
+    }
+
+    /// Whether a public form started this execution.
+    pub(crate) fn is_from_form(&self) -> bool {
+        self.note(NoteKey::FromForm).is_some()
     }
 
     /// The event time of a variable's value, if it has one. Values that came with the entry have no note.

@@ -53,6 +53,7 @@ fn notes_are_told_from_facts() {
         ("vars.action", NoteKey::Since("action")),
         ("vars.action/check", NoteKey::NewestAction("check")),
         ("vars.move/from", NoteKey::PreviousStage),
+        ("vars.start/form", NoteKey::FromForm),
         ("vars.history/wake", NoteKey::Wake),
         (
             "vars.stage/a/remind/0",

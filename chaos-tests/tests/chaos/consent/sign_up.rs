@@ -1,9 +1,10 @@
 //! Public forms and double opt-in, with the files in examples/signup.
 
 use super::restores::{backup, restore};
+use crate::cluster::handovers::all_settled;
 use crate::support::mailing::{Shop, eventually};
 use crate::support::senders::{FORM, Response, described, put_hook, received, request};
-use crate::support::{says, send, signal, until_execution};
+use crate::support::{publish, says, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::binary::workspace;
 use sojourn_chaos_tests::process::Setup;
@@ -239,4 +240,54 @@ async fn a_broadcast_skips_unconfirmed_addresses_also_after_an_erasure_and_a_res
     };
     eventually("the broadcast", || counts() == [3, 2, 2, 1, 1]).await?;
     sign_up(&restored, url, "new@example.org").await.map(drop)
+}
+
+const PITCH: &str = r#"
+journey: pitch
+entry: [{ joins: curious }]
+stages:
+  - stage: pitched
+    enter:
+      - email: { to: "{{ customer.email }}", subject: Offer, text: x }
+      - email: { to: "{{ customer.email }}", subject: Terms, text: x, required: true }
+    end: done
+"#;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> Result<()> {
+    let (shop, url) = &open().await?;
+    run(shop, 0, "identity put crm email").await?;
+    run(shop, 0, "workspace update default --record-everything true").await?;
+    let [known, stranger] = ["known@example.org", "stranger@example.org"];
+    // This leaves a record with nothing but its key.
+    send(
+        &shop.client,
+        signal("shop.paid", &Identifier::new("email", known), "1"),
+    )
+    .await?;
+    let audience = "audience: curious\nwhen: happened(\"newsletter.requested\")\nsettle: 0s\n";
+    let saved = shop.client.put_audience(audience, None, "ann").await?;
+    ensure!(saved.audience.is_some(), "{saved:?}");
+    publish(&shop.client, PITCH).await?;
+    // A review waits until the audience is ready.
+    run(shop, 0, "audience enrol curious pitch").await?;
+
+    let all = ["Offer", "Please confirm your subscription", "Terms"];
+    for (address, expected) in [(known, &all[..]), (stranger, &all[1..])] {
+        browse(shop, "POST", url, &format!("email={address}"))
+            .await?
+            .with_status(303)?;
+        eventually("the emails", || {
+            shop.subjects(address).len() >= expected.len()
+        })
+        .await?;
+        all_settled(&shop.client).await?;
+        let mut subjects = shop.subjects(address);
+        subjects.sort();
+        ensure!(subjects == expected, "{address}: {subjects:?}");
+    }
+    says(
+        &run(shop, 0, "customer show email=stranger@example.org").await?,
+        "sign-up not confirmed",
+    )
 }

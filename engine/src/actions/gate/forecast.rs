@@ -15,7 +15,7 @@ use sojourn_journey::action_kind::Destination;
 use sojourn_journey::broadcast::Exclusion;
 use sojourn_journey::compiled::{self, Compiled};
 use sojourn_journey::contact::screen::channel;
-use sojourn_journey::contact::{ContactPolicy, EMAIL, message};
+use sojourn_journey::contact::{ContactPolicy, EMAIL, message, unconfirmed};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::event::Action;
 use sojourn_journey::execution::Execution;
@@ -227,6 +227,9 @@ impl Forecast<'_> {
         let catalog = self.context.endpoints.catalog_state();
         if let Some(objection) = catalog.objection(self.workspace, &self.policy(), inquiry) {
             Err(objection.into())
+        } else if inquiry.audience == Audience::Customer && unconfirmed::blocks(self.customer, None)
+        {
+            Err(Exclusion::Unconfirmed.into())
         } else if needs_address && inquiry.recipients.is_empty() {
             Err(Exclusion::NoAddress.into())
         } else if is_email && self.context.relay_for(self.workspace).is_none() {

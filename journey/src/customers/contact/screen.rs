@@ -2,7 +2,7 @@
 
 use super::message::{self, Standing};
 use super::queue::postponed_until;
-use super::{EMAIL, consent};
+use super::{EMAIL, consent, unconfirmed};
 use crate::action_kind::Destination;
 use crate::address::{ADDRESSES, is_blank};
 use crate::compiled::{Action, Compiled};
@@ -122,6 +122,9 @@ impl Screen<'_> {
             (Audience::Required, standing)
         } else if consent::unsubscribed_at(self.customer).is_some() {
             let why = "the customer has unsubscribed".to_owned();
+            (Audience::Customer, Standing::Withdrawn(why))
+        } else if unconfirmed::blocks(self.customer, Some(self.execution)) {
+            let why = "the customer has not confirmed their sign-up".to_owned();
             (Audience::Customer, Standing::Withdrawn(why))
         } else {
             match self.standing(version, defined, owed, recipient.err()) {

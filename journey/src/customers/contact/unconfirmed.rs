@@ -1,7 +1,8 @@
-//! Marks customers who exist only because someone typed their address into a public form.
+//! Customers who exist only because someone typed their address into a public form, and the messages that they may get.
 
-use super::consent::{CHANGED_SIGNAL, SUBSCRIBED_SIGNAL, UNSUBSCRIBED};
+use super::consent::{CHANGED_SIGNAL, SUBSCRIBED_SIGNAL};
 use crate::customer::{Attribute, Customer};
+use crate::execution::Execution;
 use crate::signal::{IMPORTED, Signal};
 use crate::time::Time;
 use crate::value::Value;
@@ -18,8 +19,19 @@ fn is_marked(customer: &Customer) -> bool {
 }
 
 /// Whether the customer is known only from a public form. A second identifier, as after a merge, shows that an application knows them too.
-pub(crate) fn is_unconfirmed(customer: &Customer) -> bool {
+fn is_unconfirmed(customer: &Customer) -> bool {
     is_marked(customer) && customer.identifiers.len() == 1
+}
+
+/// Whether an ordinary message must be skipped. Until they confirm, a customer hears only from executions that their
+/// submission started. `sender` is `None` for an execution that has yet to be enrolled.
+pub fn blocks(customer: &Customer, sender: Option<&Execution>) -> bool {
+    is_unconfirmed(customer) && !sender.is_some_and(Execution::is_from_form)
+}
+
+/// Whether a signal comes from a public form.
+pub(crate) fn is_submission(signal: &Signal) -> bool {
+    signal.address_time == Some(UNVERIFIED)
 }
 
 /// Whether a signal confirms the customer, by giving consent or carrying profile data. Other signals don't, because they may only
@@ -37,28 +49,16 @@ fn vouches(signal: &Signal) -> bool {
     }
 }
 
-/// Whether a record says nothing about its person, because it is new or takes the place of an erased one.
-fn is_blank(customer: &Customer) -> bool {
-    customer.identifiers.len() == 1
-        && customer.attributes.keys().all(|name| name == UNSUBSCRIBED)
-        && customer.runs.is_empty()
-        && customer.broadcasts.is_none()
-        && customer.early.is_empty()
-        && customer.waiting.is_empty()
-        && customer.activity.signals.is_empty()
-        && customer.activity.filtered.is_empty()
-        && customer.audiences.record().tallies.is_empty()
-}
-
-/// The new value of the `only_from_form` attribute, if a signal changes it.
+/// The new value of the `only_from_form` attribute, if a signal changes it. Only the submission that creates a customer sets it.
 pub(crate) fn mark(
     customer: &Customer,
+    exists: bool,
     signal: &Signal,
     occurred: Time,
 ) -> Option<(String, Attribute)> {
-    let is_form = signal.address_time == Some(UNVERIFIED);
+    let is_form = is_submission(signal);
     let changes = if is_form {
-        is_blank(customer) && !vouches(signal)
+        !exists && !vouches(signal)
     } else {
         is_marked(customer) && vouches(signal)
     };

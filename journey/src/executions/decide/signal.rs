@@ -2,6 +2,7 @@
 
 use super::{DecisionBuilder, EvaluationFailed, Gate};
 use crate::compiled::{Compiled, Exit, Reentry, Transition, Trigger};
+use crate::contact::unconfirmed;
 use crate::event::{Cause, EventKind};
 use crate::execution::{Status, TimerKind};
 use crate::feature::Feature;
@@ -134,6 +135,9 @@ impl DecisionBuilder<'_> {
             // Copy the signal into the timeline: it was recorded before the execution began, and a migration may need its values.
             self.emit(EventKind::SignalWaits(Box::new(signal.clone())));
             self.emit(EventKind::SignalTaken);
+        }
+        if unconfirmed::is_submission(signal) && self.has(Feature::SignUps) {
+            self.emit(notes::from_form());
         }
         self.take_early(signal);
         self.take_facts(signal);
