@@ -1,5 +1,5 @@
 //! Sends a broadcast once per address. Each address is assigned to one listed record, and a record enters only with the
-//! address that it was assigned. A mark then ties its email to that address, so no merge or address change can add a copy.
+//! address that it was assigned. Its email then goes only to an assigned address, so no merge or address change can add a copy.
 
 use super::mark::Subject;
 use crate::actions::gate::email_address;
@@ -37,7 +37,7 @@ pub(crate) fn subject(broadcast: &CatalogBroadcast, customer: &Customer) -> Opti
 
 /// Whether a recipient now has an address that none of their records was assigned.
 ///
-/// Later batches can displace a broadcast's marks, starting with the customer's own. The pending email then shows the address.
+/// The execution knows its own address. Marks add those of merged members, so losing a mark can never cause a second copy.
 pub(crate) fn has_moved(
     broadcast: &CatalogBroadcast,
     customer: &Customer,
@@ -47,10 +47,8 @@ pub(crate) fn has_moved(
     if subject(broadcast, customer).is_none_or(is_marked) {
         return false;
     }
-    let current = email_address(customer);
-    let mut pending = execution.owed.iter();
-    is_marked(Subject::customer(broadcast.batch))
-        || !pending.any(|owed| normalize(bare(&owed.action.to)).ok() == current)
+    let entered = execution.entry_address();
+    entered.and_then(|address| normalize(bare(address)).ok()) != email_address(customer)
 }
 
 pub(super) fn has_entered(broadcast: &CatalogBroadcast, customer: &Customer) -> bool {

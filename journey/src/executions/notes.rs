@@ -37,6 +37,8 @@ pub enum NoteKey<'a> {
     Answered,
     /// Marks an execution that a public form started.
     FromForm,
+    /// The email address with which a broadcast's recipient began to wait for their local time.
+    EntryAddress,
 }
 
 impl<'a> NoteKey<'a> {
@@ -51,6 +53,7 @@ impl<'a> NoteKey<'a> {
             Some(("waiting", "untimed")) => NoteKey::Untimed,
             Some(("waiting", "answered")) => NoteKey::Answered,
             Some(("start", "form")) => NoteKey::FromForm,
+            Some(("start", "address")) => NoteKey::EntryAddress,
             Some(_) => NoteKey::Progress(name),
         })
     }
@@ -64,6 +67,7 @@ impl<'a> NoteKey<'a> {
             NoteKey::Untimed => ("waiting/", "untimed"),
             NoteKey::Answered => ("waiting/", "answered"),
             NoteKey::FromForm => ("start/", "form"),
+            NoteKey::EntryAddress => ("start/", "address"),
         };
         [VARIABLE_SINCE, group, name].concat()
     }
@@ -200,12 +204,25 @@ pub(crate) fn from_form() -> EventKind {
     NoteKey::FromForm.write(Value::Bool(true), false, None)
 }
 
+/// The event that records the address with which a broadcast's recipient entered.
+pub(crate) fn entry_address(address: String) -> EventKind {
+    NoteKey::EntryAddress.write(Value::String(address), false, None)
+}
+
 impl Execution {
     fn note(&self, key: NoteKey<'_>) -> Option<&Fact> {
         if self.facts.is_empty() {
             return None;
         }
         self.facts.get(&key.path())
+    }
+
+    /// The address with which a broadcast's recipient entered. An email that was created on entry has it, and needs no note.
+    pub fn entry_address(&self) -> Option<&str> {
+        match self.note(NoteKey::EntryAddress).map(|note| &note.value) {
+            Some(Value::String(address)) => Some(address),
+            _ => Some(&self.owed.first()?.action.to),
+        }
     }
 
     /// Whether a public form started this execution.

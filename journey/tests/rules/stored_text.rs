@@ -54,6 +54,7 @@ fn notes_are_told_from_facts() {
         ("vars.action/check", NoteKey::NewestAction("check")),
         ("vars.move/from", NoteKey::PreviousStage),
         ("vars.start/form", NoteKey::FromForm),
+        ("vars.start/address", NoteKey::EntryAddress),
         ("vars.history/wake", NoteKey::Wake),
         (
             "vars.stage/a/remind/0",

@@ -1,8 +1,9 @@
 //! Processes a signal: sets facts, then tries exit rules, the transitions that name it, and automatic moves.
 
 use super::{DecisionBuilder, EvaluationFailed, Gate};
+use crate::broadcast;
 use crate::compiled::{Compiled, Exit, Reentry, Transition, Trigger};
-use crate::contact::unconfirmed;
+use crate::contact::{EMAIL, unconfirmed};
 use crate::event::{Cause, EventKind};
 use crate::execution::{Status, TimerKind};
 use crate::feature::Feature;
@@ -148,6 +149,13 @@ impl DecisionBuilder<'_> {
             && let Ok(false) = self.unnamed_exits(Some(signal))
         {
             self.settle(None);
+        }
+        if !self.state.is_ended()
+            && broadcast::of_journey(&self.state.journey).is_some()
+            && self.has(Feature::OncePerAddress)
+            && let Some(address) = self.customer.address(EMAIL)
+        {
+            self.emit(notes::entry_address(address));
         }
     }
 

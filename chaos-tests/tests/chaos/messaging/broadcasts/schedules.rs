@@ -1,11 +1,11 @@
 //! Broadcasts that are scheduled, sent at a local time, or too late.
 
 use super::{
-    PRO, SEND, WITHIN, add_members, address, addresses, recipients, run, set, setup, shop,
+    PRO, SEND, WITHIN, add_members, address, addresses, recipients, run, sent, set, setup, shop,
     until_news,
 };
 use crate::journeys::batches::words;
-use crate::support::says;
+use crate::support::{publish, says};
 use anyhow::{Result, ensure};
 use serde_json::json;
 use sojourn_chaos_tests::wait::until;
@@ -178,5 +178,41 @@ async fn broadcasts_that_are_a_day_late_are_dropped() -> Result<()> {
         "was dropped",
     )?;
     ensure!(shop.relay.asked().is_empty());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_local_broadcast_reaches_each_address_once_however_many_batches_run_meanwhile()
+-> Result<()> {
+    let (shop, cli) = shop(setup().with_faults(), 2).await?;
+    let client = &shop.client;
+    let at = soon("UTC", 3_600)?;
+    run(
+        &cli,
+        0,
+        &format!("{SEND} --at {at} --local --once-per-address --at-most 2"),
+    )
+    .await?;
+    until_news(client, "both wait", |_, c| c.entered == 2).await?;
+    // Each enrolment leaves three marks, and a record keeps 32.
+    for n in 0..12 {
+        let rules = "entry: [{ on: crm.invited }]\nstages: [{ stage: done, end: done }]";
+        publish(client, &format!("journey: other{n}\n{rules}")).await?;
+        run(
+            &cli,
+            0,
+            &format!("audience enrol pro other{n} --at-most 2 --wait"),
+        )
+        .await?;
+    }
+    set(
+        client,
+        "email=c1@example.org",
+        json!({ "email": address(0) }),
+    )
+    .await?;
+    shop.server.faults()?.skip(Duration::from_hours(1))?;
+    sent(client).await?;
+    ensure!(recipients(&shop.relay) == addresses([0]));
     Ok(())
 }
