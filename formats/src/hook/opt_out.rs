@@ -65,6 +65,8 @@ pub struct OptOut {
     pub raises_signal: bool,
     /// The local parts of Sojourn's `Message-ID`s that its event quotes.
     pub message_ids: Vec<String>,
+    /// Whether its event has a field for the `Message-ID`, which may be another sender's.
+    pub has_message_id: bool,
     /// Whether the event's own signal records it, provided that the signal is accepted.
     pub is_in_signal: bool,
     /// The same for each delivery of its event. The server sets it.
@@ -88,6 +90,7 @@ impl OptOut {
 
     /// Looks for `Message-ID`s anywhere in a text, because each provider has its own field for them.
     pub(super) fn find_message_ids(&mut self, text: &str) {
+        self.has_message_id |= has_message_id(text);
         let before = text
             .match_indices('@')
             .filter_map(|(at, _)| text.get(at.checked_sub(MESSAGE_ID_DIGITS)?..at));
@@ -106,6 +109,21 @@ impl OptOut {
         let identifiers: usize = self.identifiers.iter().map(|i| i.value.len()).sum();
         identifiers + self.address.as_ref().map_or(0, String::len) + self.note.len()
     }
+}
+
+/// Whether JSON has a field or header such as `message-id` or `smtp-id`, even in a string of more JSON. The value must
+/// have an `@`, because providers use the same names for IDs of their own.
+fn has_message_id(json: &str) -> bool {
+    let texts = json.split('"').map(|text| text.trim_end_matches('\\'));
+    let texts = texts
+        .filter(|text| text.contains(char::is_alphanumeric) && !text.eq_ignore_ascii_case("value"));
+    texts.clone().zip(texts.skip(1)).any(|(name, value)| {
+        value.contains('@')
+            && matches!(
+                name.replace(['-', '_'], "").to_lowercase().as_str(),
+                "messageid" | "smtpid"
+            )
+    })
 }
 
 impl fmt::Display for OptOut {
@@ -149,4 +167,29 @@ pub(super) fn is_opt_out(name: &str, json: &impl fmt::Display) -> bool {
     name.eq_ignore_ascii_case(consent::UNSUBSCRIBED)
         && Value::from_json(json.to_string().as_bytes())
             .is_ok_and(|value| opts_out("", BTreeMap::from([(name.to_owned(), value)])))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::has_message_id;
+
+    #[test]
+    fn a_providers_own_id_is_not_a_message_id() {
+        for (json, expected) in [
+            (r#"{"smtp-id":"<1@shop.example>"}"#, true),
+            (r#"{"headers":{"message-id":"1@shop.example"}}"#, true),
+            (
+                r#"{"Message":"[{\"name\":\"Message-ID\",\"value\":\"<1@x>\"}]"}"#,
+                true,
+            ),
+            (
+                r#"{"MessageID":"883953f4-6105","To":"a@example.org"}"#,
+                false,
+            ),
+            (r#"{"message_id":"","to":"a@example.org"}"#, false),
+            (r#"{"message_id":null,"to":"a@example.org"}"#, false),
+        ] {
+            assert_eq!(has_message_id(json), expected, "{json}");
+        }
+    }
 }

@@ -203,7 +203,7 @@ impl Report {
         self.opt_out.message_ids.contains(&message_id(key))
     }
 
-    /// Whether the report can be about a message, provided that it was sent.
+    /// Whether the report can be about a message, provided that it was sent. A report with a `Message-ID` fits no other email.
     fn fits(&self, message: &MessageRecord) -> bool {
         let within = if self.is_complaint {
             COMPLAINTS_WITHIN
@@ -213,7 +213,7 @@ impl Report {
         let period = self.time.saturating_sub(within.0)..=self.time + RECORDING_MARGIN.0;
         let is_timely = message.created_at <= self.time + CLOCK_MARGIN.0
             && message.sent_at.is_none_or(|at| period.contains(&at));
-        (is_timely || self.names(&message.id))
+        (self.names(&message.id) || (is_timely && !self.opt_out.has_message_id))
             && normalize(&message.address).is_ok_and(|address| address == self.address)
     }
 

@@ -55,3 +55,29 @@ async fn a_repeat_after_midnight_raises_no_second_signal() -> Result<()> {
     }
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_report_about_another_senders_email_only_suppresses_the_address() -> Result<()> {
+    let mut world = World::start().await?;
+    world.add(0).await?;
+    world.welcome(0).await?;
+    for id in ["invoice.7", "0123456789abcdef0123456789abcdef"] {
+        let id = format!("<{id}@billing.example>");
+        world
+            .post(
+                "",
+                json!({ "to": address(0), "why": "hard_bounce", "smtp-id": id }),
+            )
+            .await?;
+    }
+    ensure!(
+        run(&world.cli, 0, "suppression list")
+            .await?
+            .contains(&address(0))
+    );
+    let bounced = world
+        .rows("customer messages visitor=m0 --only bounced")
+        .await?;
+    ensure!(bounced.is_empty(), "{bounced:?}");
+    Ok(())
+}
