@@ -53,7 +53,7 @@ about:
     id: 'item.module == "Deals" && has(item.operation) ? item.id : null'
     copy_as: '"zoho_crm.contact.deal." + item.operation'
 # The rest needs feature level 10.
-# A converted lead gets a new ID. Unless an event has both IDs, the address connects them.
+# A converted lead gets a new ID. Only an event with both IDs connects them, because colleagues can share an address.
 person:
   identifier: zoho_crm_id
   lead: >-

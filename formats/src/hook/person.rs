@@ -114,9 +114,9 @@ fn usable(name: &str, value: &str) -> Option<Identifier> {
 
 impl Definition {
     /// The text of the parts of `person` that decide which customers are merged, if the document has it.
-    pub fn merge_rule(&self) -> Option<(String, [Vec<String>; 3])> {
+    pub fn merge_rule(&self) -> Option<(String, [Vec<String>; 2])> {
         let rule = self.person.as_ref()?;
-        let parts = [&rule.same[..], &rule.duplicates[..], rule.lead.as_slice()];
+        let parts = [&rule.same[..], &rule.duplicates[..]];
         let sources = parts.map(|part| part.iter().map(|one| one.source.clone()).collect());
         Some((rule.identifier.clone(), sources))
     }

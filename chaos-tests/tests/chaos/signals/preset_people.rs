@@ -168,7 +168,7 @@ async fn a_merge_keeps_opt_outs_and_respects_unlinks_and_erasures() -> Result<()
     post(url, &[], &json!([merge(30, 31), merge(40, 41)]))
         .await?
         .with_status(200)?;
-    // Unlike a lead and a contact, two contacts may share an address.
+    // Two contacts may share an address.
     let zoho = &install(shop, "zoho_crm").await?;
     for id in [1, 2] {
         deliver(
@@ -250,8 +250,8 @@ async fn a_dry_run_shows_the_age_of_events_and_the_journeys_that_they_would_star
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn zoho_keeps_a_later_lead_apart_and_follows_an_address_through_deals_alone() -> Result<()> {
-    let shop = &Shop::open(Setup::default().with_faults()).await?;
+async fn zoho_keeps_colleagues_apart_and_follows_an_address_through_deals_alone() -> Result<()> {
+    let shop = &Shop::open(Setup::default()).await?;
     run(shop, "identity put zoho_crm_id email").await?;
     publish(&shop.client, OFFER).await?;
     let url = &install(shop, "zoho_crm").await?;
@@ -262,21 +262,24 @@ async fn zoho_keeps_a_later_lead_apart_and_follows_an_address_through_deals_alon
         )
         .await?;
     }
-    // A deal's address counts from its arrival.
-    shop.server
-        .faults()?
-        .skip(std::time::Duration::from_hours(24))?;
     let story = json!({ "one": ["zoho_crm_id=1"], "apart": ["zoho_crm_id=2"], "events": [
         { "event": "lead.created", "module": "Leads", "id": 2, "email": "new%@example.org" },
     ] });
     tell(shop, url, &story, ORDERS[0], 1).await?;
 
-    // A lead that only arrives late is still the contact's own.
-    let story = json!({ "one": ["zoho_crm_id=3", "zoho_crm_id=4"], "events": [
-        { "event": "contact.created", "id": 3, "contact_id": 3, "email": "new%@example.org", "modified_time": "2026-03-02T10:00:00Z" },
-        { "event": "lead.created", "module": "Leads", "id": 4, "email": "new%@example.org", "modified_time": "2026-03-01T10:00:00Z" },
+    // An older lead at a contact's address may be a colleague too, whichever arrives first.
+    let story = json!({ "one": ["email=new%@example.org"], "events": [
+        { "event": "contact.created", "id": "%3", "contact_id": "%3", "email": "new%@example.org", "modified_time": "2026-03-02T10:00:00Z" },
+        { "event": "lead.created", "module": "Leads", "id": "%4", "email": "new%@example.org", "modified_time": "2026-03-01T10:00:00Z" },
     ] });
-    tell(shop, url, &story, ORDERS[0], 2).await
+    for (order, number) in [(ORDERS[0], 2), (ORDERS[1], 3)] {
+        tell(shop, url, &story, order, number).await?;
+        let [contact, lead] = [3, 4].map(|id| json!(format!("zoho_crm_id={number}{id}")));
+        ensure!(
+            reach(shop, "test.probe", &contact).await? != reach(shop, "test.probe", &lead).await?
+        );
+    }
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -44,7 +44,7 @@
   one: [zoho_crm_id=%1, zoho_crm_id=%2, email=old%@example.org]
   events:
     - { module: Leads, operation: update, ids: ["%1"], server_time: 1772445601000, affected_values: [{ record_id: "%1", values: { Email: old%@example.org } }] }
-    - { event: deal.won, id: "%9", contact_id: "%2", email: old%@example.org, modified_time: "2026-03-02T10:00:02Z" }
+    - { event: contact.created, id: "%2", contact_id: "%2", lead_id: "%1", email: old%@example.org, modified_time: "2026-03-02T10:00:02Z" }
     - { module: Contacts, operation: update, ids: ["%2"], server_time: 1772445603000, affected_values: [{ record_id: "%2", values: { Email: new%@example.org } }] }
 - preset: zoho_crm
   one: [zoho_crm_id=%2, zoho_crm_id=%1]
@@ -81,3 +81,17 @@
   events:
     - { event: contact.updated, id: "%1", contact_id: "%1", email: new%@example.org, modified_time: "2026-03-02T10:00:01Z" }
     - { event: deal.won, id: "%9", contact_id: "%1", email: old%@example.org, modified_time: "2026-03-02T10:00:02Z" }
+# Several stale deals, which may all arrive before their contact.
+- preset: zoho_crm
+  one: [zoho_crm_id=%1]
+  events:
+    - { event: deal.won, id: "%8", contact_id: "%1", email: older%@example.org }
+    - { event: deal.won, id: "%9", contact_id: "%1", email: old%@example.org }
+    - { event: contact.updated, id: "%1", contact_id: "%1", email: new%@example.org, modified_time: "2026-03-02T10:00:01Z" }
+# A conversion joins a lead and a contact, even after their shared address has caused a conflict.
+- preset: zoho_crm
+  one: [zoho_crm_id=%2, zoho_crm_id=%1, email=new%@example.org]
+  events:
+    - { event: lead.created, module: Leads, id: "%1", email: new%@example.org }
+    - { event: deal.won, id: "%9", contact_id: "%2", email: new%@example.org }
+    - { event: lead.converted, id: "%1", contact_id: "%2" }

@@ -25,38 +25,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Events whose customers are read at the same time.
 const LOOKUPS: usize = 32;
-/// How far apart the events of one lead's conversion can be, in microseconds.
-const CONVERSION_TIME: i64 = 60_000_000;
-
-/// The unlinked identifier that marks an ID as a lead's.
-fn lead_mark(id: &Identifier) -> Option<Identifier> {
-    Identifier::new(&format!("lead_{}", id.name), &id.value).ok()
-}
-
-/// The kinds of record that a customer has in the application.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Role {
-    Lead,
-    Contact,
-    /// Both. Another lead with the same address is then more likely a colleague or relative.
-    Converted,
-}
-
-fn role(customer: &Customer, person: &Person) -> Option<Role> {
-    let is_marked = |id: &Identifier| {
-        (person.is_lead && *id == person.id)
-            || lead_mark(id).is_some_and(|mark| customer.identifiers.contains(&mark))
-    };
-    let ids = customer.owned().filter(|id| id.name == person.id.name);
-    let roles = ids.map(|id| {
-        if is_marked(id) {
-            Role::Lead
-        } else {
-            Role::Contact
-        }
-    });
-    roles.reduce(|all, one| if all == one { all } else { Role::Converted })
-}
+/// The time of a copied address of unknown age. It replaces other such copies, but never a dated address.
+const UNKNOWN_AGE: i64 = UNDATED.0 + 1;
 
 /// The ID in the cause of a duplicate's merge, by which its late events are recognised.
 fn duplicate_cause(id: &Identifier) -> String {
@@ -66,25 +36,6 @@ fn duplicate_cause(id: &Identifier) -> String {
 fn has_link_from(customer: &Customer, cause: &str) -> bool {
     let mut links = customer.links.linked.iter();
     links.any(|link| matches!(&link.cause, LinkCause::Signal { id, .. } if id == cause))
-}
-
-/// Whether a contact already had their address well before a lead's event. A converted lead cannot change, so that lead is
-/// someone else.
-fn predates_lead(contact: &Customer, address: &Identifier, lead_at: i64) -> bool {
-    let links = &contact.links;
-    let link = links.linked.iter().find(|link| link.identifier == *address);
-    let seen = links.latest.get(EMAIL).map(|latest| latest.occurred);
-    seen.or(link.map(|link| link.at))
-        .is_some_and(|at| at.0.saturating_add(CONVERSION_TIME) < lead_at)
-}
-
-/// Whether a dated event has repeated the address that an undated copy supplied. Such a copy gives a first address no
-/// time, and a later address only one.
-fn is_confirmed(customer: &Customer) -> bool {
-    let addresses = customer.identifiers.iter().filter(|one| one.name == EMAIL);
-    let is_first = addresses.count() == 1;
-    let latest = customer.links.latest.get(EMAIL);
-    latest.is_some_and(|latest| is_first || latest.since.is_some_and(|at| at < latest.occurred))
 }
 
 /// A signal type without its last word, such as `zoho_crm.deal`.
@@ -234,11 +185,6 @@ impl<'a> Follower<'a> {
 
     fn add_identifiers(&mut self, index: usize) -> Option<Arrival> {
         let (time, person, signal) = (self.time(), &self.person, &mut self.event.signal);
-        if person.is_lead && self.settings.is_linkable(&person.id) {
-            signal
-                .identifiers
-                .extend(lead_mark(&person.id).as_ref().map(identifier_to));
-        }
         let address = person
             .email
             .as_ref()
@@ -324,35 +270,20 @@ impl<'a> Follower<'a> {
         };
         let mut ours = self.customer(&id).await?;
         let is_duplicate = has_link_from(&ours, &duplicate_cause(&id));
-        let our_role = role(&ours, &self.person);
+        let is_former_lead =
+            self.person.is_lead && ours.owned().any(|one| one.name == id.name && *one != id);
         let is_weaker = !settings.keeps_key(&id, &address);
         if !ours.owns(&address) {
             let theirs = self.customer(&address).await?;
             let has_moved = is_weaker && ours.owned().any(|one| one.name == EMAIL);
-            let roles = (our_role, role(&theirs, &self.person));
-            let changed_at = self.person.as_of.unwrap_or_else(|| self.time());
-            let is_new_lead =
-                self.person.is_lead && !is_weaker && predates_lead(&theirs, &address, changed_at);
-            let is_conversion = !is_new_lead
-                && matches!(
-                    roles,
-                    (Some(Role::Lead), Some(Role::Contact))
-                        | (Some(Role::Contact), Some(Role::Lead))
-                )
-                && !settings.shared.contains(EMAIL);
-            // The application's ID outranks the address, except that a lead's and a contact's ID may differ.
+            // Colleagues can share an address, so it never joins two of the application's IDs.
             let mut rules = settings.clone();
             rules.names.retain(|name| *name != id.name);
-            if !is_conversion {
-                rules.names.insert(0, id.name.clone());
-            }
+            rules.names.insert(0, id.name.clone());
             let conflict = rules.conflict(&ours, &theirs, &[], &address);
             match conflict {
                 Some(_) if is_weaker => return Ok(()),
-                None if is_conversion && our_role == Some(Role::Lead) => {
-                    self.merge(&id, &address).await?
-                }
-                None if is_conversion || has_moved => self.merge(&address, &id).await?,
+                None if has_moved => self.merge(&address, &id).await?,
                 _ => {}
             }
             // The ID is new to a customer who has already replaced this address.
@@ -368,14 +299,11 @@ impl<'a> Follower<'a> {
         // A stronger application, such as a CRM, may have replaced the address that this one still has.
         let is_outranked =
             is_weaker && !settings.keeps_key(&address, &ours.key) && signal.attributes.is_empty();
-        let is_former_lead = self.person.is_lead && our_role == Some(Role::Converted);
         let is_known = ours.identifiers.contains(&address) && !has_link_from(&ours, &signal.id);
         let time = if is_duplicate || (is_known && (is_outranked || is_former_lead)) {
             UNDATED.0
         } else if self.person.is_copy {
-            // A change wins over a copy with the same time.
-            let time = self.copy_time(&ours, is_known);
-            time.map_or(UNDATED.0, |time| time.saturating_sub(1))
+            self.copy_time(&ours, is_known).unwrap_or(UNDATED.0)
         } else {
             self.person.as_of.unwrap_or_else(|| self.time())
         };
@@ -383,16 +311,16 @@ impl<'a> Follower<'a> {
         Ok(())
     }
 
-    /// From when a copied address counts, or `None` if it only fills a gap.
+    /// From when a copied address counts, or `None` if it only fills a gap. A change wins over a copy with the same time.
     fn copy_time(&self, customer: &Customer, is_known: bool) -> Option<i64> {
         let origin = self.address_origin(customer);
         match self.person.as_of {
             // The date orders this application's addresses, but it may not have heard of a change made elsewhere.
-            Some(time) if time > UNDATED.0 => (!is_known || origin.is_some()).then_some(time),
+            Some(time) if time > UNDATED.0 => (!is_known || origin.is_some()).then_some(time - 1),
             _ if is_known => None,
             Some(_) if origin != Some(record_type(&self.event.signal.r#type)) => None,
-            Some(_) if is_confirmed(customer) => None,
-            _ => Some(self.time()),
+            Some(_) => Some(UNKNOWN_AGE),
+            None => Some(self.time().saturating_sub(1)),
         }
     }
 
