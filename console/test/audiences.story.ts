@@ -477,6 +477,12 @@ test(
     await button(page, "Reschedule broadcast").click();
     await page.getByRole("dialog").waitFor({ state: "detached" });
     await user.sees("5 January 2099 at 09:00");
+    await user.sees("at 10:00 (Europe/Amsterdam).");
+    await inspect(user, "scheduled");
+    await user.link("Broadcasts").first().click();
+    await user.sees("2099, 10:00 (Europe/Amsterdam)");
+    await inspect(user, "scheduled-list");
+    await page.goBack();
     await button(page, "Reschedule…").click();
     await page.getByLabel("Immediately").check();
     await button(page, "Send now").click();

@@ -10,7 +10,7 @@ import { useCeiling } from "../../components/reach";
 import { emailWithSamples } from "../../document/samples";
 import { many, number, percent } from "../../format/numbers";
 import { broadcastTitle, sentence } from "../../format/states";
-import { at } from "../../format/times";
+import { at, zoneName } from "../../format/times";
 import style from "./broadcasts.module.css";
 import { Recipients } from "./recipients";
 import { type Content, ContentRows, Progress, StateTag } from "./status";
@@ -150,7 +150,7 @@ const resend = (resendOf: string, { audience, everyone, exclude, template, topic
 function Results({ broadcast }: { broadcast: Broadcast }) {
   const { counts, listed, startsAt, endedAt, state } = broadcast;
   if (!counts || listed === undefined) {
-    const when = state === BroadcastState.SCHEDULED ? at(startsAt) : "when sending starts";
+    const when = state === BroadcastState.SCHEDULED ? `${at(startsAt)} (${zoneName()})` : "when sending starts";
     return (
       <Panel title="Results">
         <Quiet>{endedAt === undefined ? `Recipients are selected ${when}.` : "Nothing was sent."}</Quiet>

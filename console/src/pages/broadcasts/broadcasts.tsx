@@ -2,11 +2,11 @@
 import { Link, useCan, type WorkspaceRoute } from "../../routing";
 import { useRead } from "../../api";
 import { useAudienceTitles } from "../../api/audiences/audience-list";
-import { Audiences, type Broadcast } from "../../api/audiences/audiences";
+import { Audiences, type Broadcast, BroadcastState } from "../../api/audiences/audiences";
 import { AsCommand, buttonClass, type Column, Empty, Notice, Page, Panel, Shown, Table, Time } from "../../components";
 import { many, number, percent } from "../../format/numbers";
 import { broadcastTitle } from "../../format/states";
-import { periodName } from "../../format/times";
+import { moment, periodName, zoneName } from "../../format/times";
 import { BroadcastPage } from "./broadcast";
 import { StateTag } from "./status";
 
@@ -52,9 +52,11 @@ function BroadcastList({ workspace }: { workspace: string }) {
     {
       key: "time",
       title: "Time",
-      render: ({ content, startsAt }) =>
+      render: ({ content, startsAt, state }) =>
         content?.local ? (
           `${periodName(content.at.slice(0, 10))}, ${content.at.slice(11, 16)} local time`
+        ) : state === BroadcastState.SCHEDULED || state === BroadcastState.PAUSED ? (
+          `${moment(startsAt)} (${zoneName()})`
         ) : (
           <Time at={startsAt} />
         ),
