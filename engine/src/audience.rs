@@ -1,7 +1,8 @@
 //! Reads audiences on a shard's owner: counts, members, and customers' memberships under the current definitions.
 //!
-//! The rules are in [`sojourn_journey::audience`]. `actors::customer` decides the changes, apply counts them
-//! ([`crate::shard::audiences`]), and `owner` sweeps the records and wakes those that are due.
+//! The rules are in [`sojourn_journey::audience`]. `actors::customer` decides the changes,
+//! [`crate::shard::audiences`] counts them, and `owner` re-evaluates records when a definition
+//! changes or time affects their memberships.
 
 use crate::past::Reading;
 use crate::shard::context::ShardContext;
@@ -20,9 +21,10 @@ pub struct ShardSummary {
     pub members: BTreeMap<Key, u64>,
     /// An audience is ready on this shard if its revision is no higher than this.
     pub computed: u64,
-    /// How many notices and dates have been dropped for being too late.
+    /// How many audience entry, exit and date triggers were dropped because they would have fired
+    /// too late.
     pub dropped: u64,
-    /// When a notice or date was last dropped.
+    /// When such a trigger was last dropped.
     pub dropped_at: Option<Time>,
 }
 
@@ -110,7 +112,8 @@ pub(crate) fn scan_records(
     Ok(next)
 }
 
-/// A committed record's customer as it would be after catching up with `audiences`. Stores nothing, and blocks.
+/// A committed record's customer with its memberships recomputed for `audiences`. Stores nothing,
+/// and blocks.
 ///
 /// # Errors
 /// The customer's history cannot be read.

@@ -21,7 +21,7 @@ pub(crate) fn panic_point(name: impl std::fmt::Display) {
     }
 }
 
-/// A bug that can be put back.
+/// A bug that a simulation can enable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Bug {
     /// A decision names the number of its predecessors instead of the last one's ID, and a waking customer does not wait for
@@ -31,17 +31,18 @@ pub enum Bug {
     ForgottenReceipts,
     /// A new owner does not schedule existing timers.
     ForgottenTimers,
-    /// Routing remembers pointers and skips the records that it has seen redirect.
+    /// The router caches which record an identifier was merged into, instead of asking each time.
     CachedPointer,
-    /// A frozen record resumes when its offer is not answered in time.
+    /// A record that is frozen for a merge unfreezes when its offer is not answered in time.
     ResumeOnTimeout,
-    /// A record that becomes a pointer forgets the merges that it adopted.
+    /// A record that is merged into another forgets which merge offers it had accepted.
     ForgottenAdoptions,
-    /// A backup marks the shards without first pausing their merges.
+    /// A backup records the shards' log positions without first pausing their merges.
     BackupWithoutPause,
-    /// A batch lists the shards without first pausing their merges.
+    /// A batch lists each shard's executions without first pausing merges.
     ListWithoutPause,
-    /// A batch relies on receipts alone to recognise a repeated command, although a merge leaves them behind.
+    /// A batch relies on receipts alone to recognise a repeated command, although receipts do not
+    /// move with a merged customer.
     IgnoredBatchMarks,
 }
 
@@ -65,7 +66,8 @@ mod there {
     }
 
     thread_local! {
-        /// The cached pointers. They are thread-local, because each simulation runs on one thread.
+        /// The redirects cached by [`Bug::CachedPointer`]. Thread-local, because each simulation
+        /// runs on one thread.
         static POINTERS: RefCell<BTreeMap<Identifier, Identifier>> = RefCell::default();
     }
 

@@ -1,7 +1,8 @@
 //! The node's time, and the only place where it reads the system clock.
 //!
-//! [`wall`] adds an offset to a steady clock that nobody can set. Only the node's [`trust::Trust`] changes that offset, so
-//! setting the system clock has no effect until a majority confirms it. See `docs/decisions/0023-confirmed-time.md`.
+//! [`wall`] adds an offset to the *steady* clock, which is monotonic and includes time spent
+//! suspended. Only the node's [`trust::Trust`] changes that offset, so setting the system clock has
+//! no effect until a majority confirms it. See `docs/decisions/0023-confirmed-time.md`.
 
 pub mod trust;
 
@@ -26,7 +27,7 @@ struct Clocks {
     setting: RwLock<Setting>,
 }
 
-/// The result of the last comparison of clocks.
+/// The node's time, as set by the last comparison with its peers' clocks.
 #[derive(Clone, Copy)]
 struct Setting {
     /// The node's time minus the steady clock.
@@ -36,7 +37,8 @@ struct Setting {
 }
 
 impl Setting {
-    /// The time of the last comparison, if its lease has ended.
+    /// The time of the last comparison with peers, if that was more than [`LEASE`] ago. The node's
+    /// time stays frozen there until the next comparison.
     fn lapsed(self, now: Reading) -> Option<Time> {
         let at = self.leased_at.filter(|at| now.steady.0 - at.0 > LEASE.0)?;
         Some(Time(self.offset).plus(at))
@@ -111,13 +113,15 @@ fn setting() -> Setting {
     *CLOCKS.setting.read()
 }
 
-/// The node's time. While it is only an estimate, the node owns nothing and changes nothing in the catalog.
+/// The node's time. Until it is [`confirmed`], it is only an estimate, and the node neither owns
+/// shards nor changes the catalog.
 pub fn wall() -> Time {
     let (setting, now) = (setting(), read());
     setting.lapsed(now).unwrap_or(now.time(setting.offset))
 }
 
-/// The node's time, unless it is only an estimate. Code that deletes by age without being an owner must use this.
+/// The node's time, or `None` until enough clocks agree on it. Code that deletes data by age must
+/// use this, unless it runs on a shard's owner, whose time is always confirmed.
 pub fn confirmed() -> Option<Time> {
     let (setting, now) = (setting(), read());
     (setting.is_confirmed && setting.lapsed(now).is_none()).then(|| now.time(setting.offset))
@@ -137,7 +141,7 @@ pub fn system_error() -> Span {
 /// How many nodes run in this process.
 static NODES: AtomicUsize = AtomicUsize::new(0);
 
-/// A node's control over the time of its process.
+/// The handle through which a node sets the process-wide time.
 pub struct Control(());
 
 impl Control {
@@ -147,8 +151,8 @@ impl Control {
         Control(())
     }
 
-    /// Makes the process use the time that `trust` has arrived at. Nodes that share a process, as in tests, also share one
-    /// clock, so the time then runs on: a node that starts must not make it unconfirmed for the others.
+    /// Sets the process-wide time from `trust`. If several nodes share the process, as in tests,
+    /// the time always stays confirmed, so that a starting node cannot stall the others.
     pub fn follow(&self, trust: &Trust) {
         let mut setting = CLOCKS.setting.write();
         let is_alone = NODES.load(SeqCst) == 1;

@@ -1,5 +1,5 @@
-//! Converts between protobuf types (API and stored) and the types of the rules. These
-//! functions change only a value's representation.
+//! Converts between protobuf types (API and stored) and the domain types in `sojourn_journey`.
+//! These functions change only a value's representation.
 
 pub(crate) mod activity;
 pub mod api;

@@ -50,7 +50,7 @@ impl RecordId {
         RecordId::of(workspace, &key)
     }
 
-    /// The ID that an anonymous key stands for.
+    /// The inverse of [`RecordId::key`]. Returns `None` for a real identifier.
     pub fn of_anonymous(key: &Identifier) -> Option<RecordId> {
         key.name.is_empty().then(|| RecordId::parse(&key.value))?
     }
@@ -64,7 +64,8 @@ impl RecordId {
         })
     }
 
-    /// The anonymous key that stands for the record. Its name is empty, which no real identifier's is.
+    /// An *anonymous key*, which stands in for the record's real key after an erasure. Its name is
+    /// empty, so it cannot clash with a real identifier.
     pub fn key(self) -> Identifier {
         Identifier {
             name: String::new(),

@@ -1,8 +1,9 @@
 //! The history store: each customer's decision records, the receipt index, ended executions, evicted customers and
 //! recent unmatched signals. History is kept until retention deletes it.
 //!
-//! It is written behind. Anything applied since the last checkpoint is already in the log, so it stays in memory
-//! ([`waiting`]), and reads combine both sources.
+//! The store is written only at checkpoints. Newer history is already durable in the log, so it is
+//! buffered in memory ([`waiting`]), and reads combine both sources. A shard's *mark* is the log
+//! position up to which the store is complete.
 
 pub mod audit;
 mod catalog;
@@ -66,7 +67,7 @@ const DAY: Span = Span::from_seconds(86_400);
 /// One decision as it was applied.
 #[derive(Clone, Debug)]
 pub struct Record {
-    /// The log index of its entry.
+    /// The index of the log entry that holds the decision.
     pub index: u64,
     /// The decision's position within the log entry.
     pub sub: u32,

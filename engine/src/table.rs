@@ -1,5 +1,6 @@
-//! Reads a shard's part of the event table in one sequential pass over its customers and their history. Decision record
-//! 19 explains the design.
+//! Reads a shard's part of the *event table*: the rows of signals, visits and messages from which
+//! reports are computed. It takes one sequential pass over the customers and their history.
+//! Decision record 19 explains the design.
 
 mod columns;
 pub(crate) mod decision;
@@ -43,7 +44,8 @@ pub fn table(
     let reads_signals =
         |column: &v1::TableColumn| matches!(column.kind, Some(Kind::Value(_) | Kind::Condition(_)));
     let with_history = wanted.stages || wanted.messages || wanted.columns.iter().any(reads_signals);
-    // Compiling expressions is slow, and most requests find that nobody has changed.
+    // Create the reader lazily. Compiling its expressions is slow, and most requests are
+    // incremental and find no changed customers.
     let mut reader: Option<Reader<'_>> = None;
     let read = |taken: &Taken, pass: &mut Pass<'_>| {
         let reader = match &mut reader {
@@ -65,16 +67,17 @@ pub fn table(
 
 struct Reader<'a> {
     wanted: &'a v1::TableRequest,
-    /// Whether history must be read. Otherwise signals come from traces, unless a trace is incomplete.
+    /// Whether the request needs data that only history has. Otherwise signals come from the trace
+    /// in each customer's record, unless that is incomplete.
     with_history: bool,
     columns: Columns<'a>,
     states: States<'a>,
     names: Names,
     signals: Signals,
     executions: Executions,
-    /// The values of the current signal.
+    /// The encoded column values of the signal being read.
     values: Vec<u8>,
-    /// The rows of the current hash.
+    /// The encoded rows of the bucket being read.
     rows: Vec<u8>,
 }
 
@@ -137,7 +140,8 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Adds the events of a customer whose rows begin at `start`, or removes those rows if they are of no use.
+    /// Appends a customer's event rows after their header rows, which begin at `start`. Removes the
+    /// header rows again if the customer has neither events nor links.
     fn events(
         &mut self,
         record: Option<Record<'_>>,
@@ -150,7 +154,8 @@ impl<'a> Reader<'a> {
         };
         let before = self.rows.len();
         let mut traced = sojourn_paths::steps(record.trace).zip(1..);
-        // Before feature level 10, traces included broadcasts. Only history tells them from other enrolments.
+        // Before feature level 10, traces included broadcast enrolments, which reports leave out.
+        // Only history can distinguish them from other enrolments.
         let needs_history = |activity: u32| {
             pass.types
                 .get((activity as usize).wrapping_sub(1))
@@ -189,7 +194,8 @@ impl<'a> Reader<'a> {
         let key = (record.identifier.as_bytes(), record.name.as_bytes());
         pass.decisions(taken, |decision| {
             let outline = Outline::read(decision)?;
-            // The next checkpoint deletes what came before an expiry.
+            // Ignore the decisions before an expiry. They remain on disk only until the next
+            // checkpoint.
             if outline.is_expiry {
                 self.signals.clear();
                 self.executions.clear();
@@ -255,7 +261,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Whether a decision has several parts for one journey.
+/// Whether a decision affects several executions of the same journey.
 fn repeats_journey(decision: &[u8]) -> Result<bool, Unreadable> {
     let mut journeys = Vec::new();
     for part in wire::fields(decision)

@@ -7,11 +7,11 @@ use sojourn_journey::time::{Span, Time};
 
 /// Clocks that differ by no more than this agree.
 pub const TOLERANCE: Span = Span::from_seconds(2);
-/// A difference up to this is drift or measuring error, and is followed at once.
+/// A difference up to this size is drift or measurement error, and the node adjusts to it at once.
 pub const NEGLIGIBLE: Span = Span(100_000);
-/// How long a majority's clocks must keep a new time before it is followed.
+/// How long a majority's clocks must agree on a new time before the node adopts it.
 pub const SETTLE: Span = Span::from_seconds(10);
-/// How long a single node's clock must keep an implausible time before it is followed.
+/// How long a node without peers waits before adopting an implausibly large clock jump.
 const SETTLE_IMPLAUSIBLE: Span = Span::from_seconds(3_600);
 /// The largest ordinary jump ahead, such as that of a virtual machine that was paused.
 const PLAUSIBLE_AHEAD: Span = Span::from_seconds(7 * 86_400);
@@ -20,7 +20,8 @@ const PLAUSIBLE_BACK: Span = Span::from_seconds(60);
 /// How long a cluster's node may rely on its steady clock between two comparisons. Even that clock can be wrong: the length
 /// of a sleep comes from the hardware clock, and a virtual machine's counter may leap when it is migrated.
 pub const LEASE: Span = Span::from_seconds(30);
-/// The longest gap that a reboot explains by itself.
+/// The longest downtime that is accepted without suspicion just after a boot, when the system clock
+/// may not be synchronised yet.
 const REBOOT: Span = Span::from_seconds(3_600);
 /// The uptime by which time synchronisation has usually corrected a machine's clock.
 const SYNCHRONISED: Span = Span::from_seconds(120);
@@ -28,19 +29,19 @@ const SYNCHRONISED: Span = Span::from_seconds(120);
 /// A machine's two clocks at one moment.
 #[derive(Clone, Copy, Debug)]
 pub struct Reading {
-    /// The clock that can be set.
+    /// The system clock, which an operator or NTP can set.
     pub system: Time,
     /// The time since the machine booted, including sleep.
     pub steady: Span,
 }
 
 impl Reading {
-    /// The system clock's offset.
+    /// The system clock minus the steady clock, in microseconds.
     pub fn offset(self) -> i64 {
         self.system.0.saturating_sub(self.steady.0)
     }
 
-    /// The time of the clock with this offset.
+    /// The steady clock plus `offset`. Returns the system clock's time if that is nearly the same.
     pub fn time(self, offset: i64) -> Time {
         match is_within(self.offset(), offset, NEGLIGIBLE) {
             true => self.system,
@@ -76,7 +77,7 @@ impl Sample {
 /// How many clocks must agree, including the node's own.
 #[derive(Clone, Copy, Debug)]
 pub struct Quorum {
-    /// The number needed to confirm the time of a node that has started.
+    /// The number needed to confirm a node's time after it starts.
     pub start: usize,
     /// The number needed to change a confirmed time.
     pub change: usize,
@@ -90,7 +91,7 @@ pub struct Remembered {
     pub steady: Option<Span>,
 }
 
-/// A time that a majority's clocks show, but that is not followed yet.
+/// A clock jump that a majority shows, but that has not lasted long enough to be adopted.
 #[derive(Clone, Copy, Debug)]
 struct Jump {
     offset: i64,
@@ -106,11 +107,12 @@ pub struct Trust {
     offset: i64,
     /// Whether the time has been confirmed since the node started.
     has_started: bool,
-    /// Whether the estimate at the start continues an earlier confirmed time without a gap.
+    /// Whether the initial estimate is exact, because the node confirmed its time earlier in the
+    /// same boot and the steady clock has run since.
     is_continuous: bool,
     /// Whether the system clock showed an unexpected time at the start.
     is_suspicious: bool,
-    /// The offset before the last jump that was followed.
+    /// The offset before the last adopted jump, used to recognise a jump back to it.
     previous: Option<i64>,
     jump: Option<Jump>,
     /// The steady clock at the last comparison, unless the node may rely on its own clocks.
@@ -159,7 +161,7 @@ impl Trust {
         self.leased_at
     }
 
-    /// Whether the node may decide and delete by its time.
+    /// Whether the node's time is reliable enough to make decisions and delete data by age.
     pub fn is_confirmed(&self) -> bool {
         self.has_started && !self.jump.is_some_and(|jump| jump.pauses)
     }
@@ -261,7 +263,8 @@ impl Trust {
         Span(now.steady.0 - since.0)
     }
 
-    /// Whether an offset undoes the previous jump. After a reboot, it also adds the time for which the machine was off.
+    /// Whether moving to `offset` undoes the previous jump. The match need not be exact, because a
+    /// correction after a reboot also includes the time for which the machine was off.
     fn is_correction(&self, offset: i64) -> bool {
         self.previous.is_some_and(|previous| {
             is_within(previous, offset, TOLERANCE)
@@ -278,7 +281,7 @@ impl Trust {
     }
 }
 
-/// Whether a jump between two offsets has an everyday explanation.
+/// Whether a jump is small enough to have a routine cause, such as a paused virtual machine.
 fn is_ordinary(from: i64, to: i64) -> bool {
     (-PLAUSIBLE_BACK.0..=PLAUSIBLE_AHEAD.0).contains(&to.saturating_sub(from))
 }

@@ -1,4 +1,4 @@
-//! Converts the stored form of waiting entries.
+//! Converts the signals that wait to enter a paused journey to and from their stored form.
 
 use super::signal::{signal_from_stored, signal_to};
 use super::{Unreadable, need};

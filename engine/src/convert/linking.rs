@@ -1,4 +1,4 @@
-//! Converts links, merge state and the answers of records to and from their stored forms.
+//! Converts identifier links, merge state and the merge protocol's messages to and from protobuf.
 
 use super::event::{by_from, by_to};
 use super::value::{identifier_from, identifier_to};
@@ -191,7 +191,7 @@ pub fn links_from(links: Option<stored::CustomerLinks>) -> Result<Links, Unreada
     })
 }
 
-/// Returns `None` if the record has never taken a step of a merge.
+/// Returns `None` if the record has never been involved in a merge.
 pub fn record_to(record: &Record) -> Option<stored::LinkRecord> {
     if record.revision == 0 {
         return None;
@@ -249,7 +249,7 @@ pub fn record_from(record: Option<stored::LinkRecord>) -> Result<Record, Unreada
     })
 }
 
-/// The routing of a signal for the record at `to`, as it travels between nodes.
+/// Encodes a signal's routing details, for forwarding to the node that owns the record `to`.
 pub fn routing_to(routing: &Routing, to: &Identifier) -> stored::SignalRouting {
     let claim = routing.claim.as_ref();
     stored::SignalRouting {
@@ -276,7 +276,7 @@ pub fn routing_from(routing: stored::SignalRouting) -> Result<(Routing, Identifi
     Ok((read, required(routing.to)?))
 }
 
-/// An answer as it travels between nodes.
+/// Encodes a record's [`Answer`] for another node.
 pub fn answer_to(answer: Answer) -> stored::RecordAnswer {
     use stored::record_answer::Kind;
     let mut to = stored::RecordAnswer::default();
@@ -351,7 +351,8 @@ fn resolved_from(answer: &stored::RecordAnswer) -> Result<Resolved, Unreadable> 
     })
 }
 
-/// The result of an attempt as it travels to another record.
+/// Encodes an action attempt's result, for forwarding to the record that its execution was merged
+/// into.
 pub fn result_to(
     execution: ExecutionId,
     action: u64,

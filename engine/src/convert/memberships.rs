@@ -9,7 +9,7 @@ use sojourn_proto::stored;
 
 const MEMBER: u8 = 1;
 const ANNOUNCED: u8 = 2;
-/// The causes by their stored numbers.
+/// A cause is stored as its index in this list, so the order must not change.
 const CAUSES: [Cause; 7] = [
     Cause::Live,
     Cause::Unheard,
@@ -20,7 +20,7 @@ const CAUSES: [Cause; 7] = [
     Cause::Refused,
 ];
 
-/// The kinds of departure by their stored numbers.
+/// A kind of departure is stored as its index in this list, so the order must not change.
 const KINDS: [DepartureKind; 3] = [
     DepartureKind::Settling,
     DepartureKind::Settled,

@@ -25,7 +25,8 @@ pub struct Checked {
     pub signal: Signal,
     /// The form that is recorded: as sent, with normalised identifiers.
     pub sent: v1::Signal,
-    /// xxh3-64 of its content.
+    /// The xxh3-64 hash of the signal's content, which shows whether a duplicate differs from the
+    /// original.
     pub content: u64,
 }
 
@@ -218,7 +219,7 @@ pub fn trace_to(trace: Option<&TraceParent>) -> String {
     trace.map(TraceParent::to_string).unwrap_or_default()
 }
 
-/// Converts a signal that is queued during a hold to its stored form.
+/// Converts a parsed signal back to protobuf, for example to store it in a held execution's queue.
 pub fn signal_to(signal: &Signal) -> v1::Signal {
     let json = |map: &BTreeMap<String, Value>| {
         if map.is_empty() {

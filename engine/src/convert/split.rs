@@ -1,4 +1,4 @@
-//! Converts assignments to groups, their counters, and experiment reports.
+//! Converts customers' assignments to split groups, the groups' counters, and experiment reports.
 
 use sojourn_journey::experiment::{Difference, GroupResult, Measure, Period};
 use sojourn_journey::split::{Assigned, Assignment, Assignments, CONVERTED, Target};

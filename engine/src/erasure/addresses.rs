@@ -17,10 +17,9 @@ use sojourn_journey::value::Value;
 use sojourn_proto::stored::cause::Cause;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What the catalog says about a workspace.
+/// The parts of the catalog that are needed to find a customer's addresses.
 #[derive(Clone, Copy)]
 pub struct Definitions<'a> {
-    /// The workspace's name.
     pub workspace: &'a str,
     /// Provides the workspace's contact policy.
     pub state: &'a CatalogState,
@@ -40,9 +39,9 @@ pub(super) struct AddressBook<'a> {
     colleagues: BTreeSet<String>,
     /// The addresses under names such as `parent_email` and `driver_phone`.
     third_parties: BTreeSet<String>,
-    /// The addresses in the text of each journey and version.
+    /// A cache of the addresses that are hard-coded in each journey version's source.
     fixed: BTreeMap<(String, u32), Vec<String>>,
-    /// The version of each journey, instance and run, at this point of the history.
+    /// The version that each execution was on, as of the last decision added.
     versions: BTreeMap<(String, Option<String>, u32), u32>,
 }
 
@@ -164,7 +163,8 @@ impl<'a> AddressBook<'a> {
             }
             Destination::Endpoint | Destination::Worker => {
                 let mut addresses = self.recipients_of(action);
-                // An address that is written into the journey is the same for every customer.
+                // An address that is hard-coded in the journey is the same for every customer, so
+                // it is not this customer's.
                 let source = journey.and_then(|journey| journey.versions.get(&version));
                 if let Some(source) = source.filter(|_| !addresses.is_empty()) {
                     let fixed = self.fixed.entry((name.to_owned(), version));

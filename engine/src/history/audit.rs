@@ -17,7 +17,7 @@ use std::sync::atomic::Ordering;
 
 const READING: &str = "reading the audit trail";
 const WRITING: &str = "writing the audit trail";
-/// The most rows in one piece for another node or a backup.
+/// The maximum number of rows in one chunk of a snapshot or backup.
 const PIECE_ROWS: usize = 200;
 /// The most rows that one checkpoint deletes.
 const EXPIRE_ROWS: usize = 20_000;
@@ -32,7 +32,7 @@ fn key(shard: Option<u16>, (at, number): (i64, u64)) -> Vec<u8> {
 }
 
 impl Store {
-    /// Sets how many days the rows that this node proposes are kept.
+    /// Sets the retention period of the audit rows that this node creates.
     pub fn keep_audit_for(&self, days: u32) {
         self.audit_keep_days.store(days, Ordering::Relaxed);
     }
@@ -115,8 +115,8 @@ impl Store {
         Ok(found)
     }
 
-    /// Deletes the expired rows at the start of a chain. The remaining rows have no gaps, so a row with a shorter retention
-    /// waits for the ones before it.
+    /// Deletes a group's oldest audit rows, up to the first that has not expired. Later expired
+    /// rows are kept for now, because a gap would break the hash chain.
     ///
     /// # Errors
     /// The history cannot be read or written.
@@ -135,7 +135,7 @@ impl Store {
         self.faults.writing(WRITING, || batch.commit())
     }
 
-    /// Reads the next rows for a piece; none at the end.
+    /// Reads the next chunk of audit rows for a transfer. Returns an empty list at the end.
     pub(super) fn next_audit(&self, rows: &mut Rows) -> Result<Vec<AuditRecord>, Damaged> {
         let values: Vec<_> = self
             .faults
@@ -144,7 +144,7 @@ impl Store {
         each.collect()
     }
 
-    /// The catalog's rows up to a number, for a snapshot or backup.
+    /// Streams the catalog's audit rows up to row number `up_to`, for a snapshot or backup.
     ///
     /// # Errors
     /// The history cannot be read.

@@ -56,7 +56,8 @@ pub(super) fn decode(bytes: &[u8]) -> Result<stored::HistoryPiece, String> {
         .map_err(|e| format!("a piece of history cannot be decoded: {e}"))
 }
 
-/// Puts items into pieces, in order.
+/// Packs history items into pieces of about [`PIECE_BYTES`], in order. A larger item is split
+/// across pieces.
 pub(super) struct Packing {
     shard: u16,
     after: u64,
@@ -86,7 +87,7 @@ impl Packing {
         self.items.push_back(bytes);
     }
 
-    /// Whether there is enough for a piece.
+    /// Whether enough items are queued to fill a piece.
     pub(super) fn is_full(&self) -> bool {
         self.bytes >= PIECE_BYTES
     }

@@ -79,7 +79,7 @@ impl Db {
         }
     }
 
-    /// The names of all spaces.
+    /// The names of all keyspaces.
     pub(super) fn names(&self) -> Vec<String> {
         match self {
             Db::Fjall(db) => {
@@ -241,8 +241,9 @@ impl Batch {
     }
 }
 
-/// Seals full memtables that fjall's worker has been too busy to seal. Each commit to one queues another request, and once
-/// 1,000 are queued, the worker can block for ever on its own queue. Sealed memtables slow the writers down instead.
+/// Seals full memtables that fjall's worker has been too busy to seal, to avoid a deadlock. Every
+/// commit to a full memtable queues another request for the worker, and once 1,000 are queued, the
+/// worker can block forever on its own queue. Sealing here throttles the writers instead.
 fn rotate_overdue(db: &Database) -> Result<()> {
     const EVERY_COMMITS: u64 = 31;
     if !db.seqno().is_multiple_of(EVERY_COMMITS) {

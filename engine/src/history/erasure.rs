@@ -1,8 +1,9 @@
 //! Deletes an erased record's history, and redacts other customers' records.
 //!
-//! When a store writes the decision that erased a record, it adds a note next to the marks
-//! (`shard u16 | 4 | customer hash u64 | check u64` -> log index), and deletes what came before once that decision takes
-//! effect. [`super::scrub`] removes the deleted rows from the files.
+//! When the store writes an erasure decision, it adds a to-do note to the `marks` keyspace (`shard
+//! u16 | 4 | customer hash u64 | check u64` -> log index). It deletes the record's earlier history
+//! once the shard's history is complete up to that index. [`super::scrub`] removes the deleted rows
+//! from the files.
 
 use super::engine::Batch;
 use super::index::{ended_key, evicted_key, join_unmatched, split_unmatched};
@@ -18,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 const ERASED: u8 = 4;
-/// The most rows that are redacted while a shard's checkpoints wait.
+/// The maximum number of rows to redact before releasing the writer lock, which blocks checkpoints.
 const REDACTED_ROWS: usize = 2_000;
 const DOING: &str = "deleting an erased customer's history";
 
@@ -48,7 +49,8 @@ impl Store {
         }
     }
 
-    /// Deletes the history of the records whose erasure has taken effect. The notes go last, so a crash repeats it.
+    /// Deletes the history of the records whose erasure has taken effect. Each erasure's to-do note
+    /// is removed last, so a deletion that a crash interrupts is repeated.
     ///
     /// # Errors
     /// History cannot be read or written.
@@ -178,7 +180,8 @@ impl Store {
             matchers.push(("records", &in_records));
             matchers.push(("away", &in_evicted));
         }
-        // This also covers the deleted rows of shards that have moved to another node.
+        // Scrub by key range on every shard, not only `shards`. The files may still hold deleted
+        // rows of a shard that has moved to another node.
         let range = |id: &RecordId| evicted_key(shard_of(id.hash, shard_count).0, id.hash);
         self.scrub(&erased.iter().map(range).collect(), &matchers)
     }

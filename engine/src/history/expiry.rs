@@ -1,8 +1,9 @@
 //! Deletes a customer's history up to the decision that expired it, or the part that has [expired by age](crate::expiry).
 //!
-//! That decision is an ordinary record, so it also reaches lagging replicas and backups. When a store writes it, the
-//! store adds a note next to the marks (`shard u16 | 3 | customer hash u64 | 1 if by age` -> log index), and deletes the
-//! history once the record takes effect.
+//! That decision is an ordinary record, so it also reaches lagging replicas and backups. When a
+//! store writes it, the store adds a to-do note to the `marks` keyspace (`shard u16 | 3 | customer
+//! hash u64 | 1 if by age` -> log index). It deletes the expired records once the shard's history
+//! is complete up to that index.
 
 use super::engine::Batch;
 use super::index::ended_key;
@@ -119,7 +120,8 @@ impl Store {
             return Ok(());
         };
         let trim = Trim::of(expiry).map_err(|e| self.damaged(e.to_string()))?;
-        // Each expiry has a copy of the customer's record, and only the latest is needed.
+        // Drop earlier expiry decisions entirely. Each holds a copy of the customer's record, and
+        // only the latest copy is needed.
         self.rewrite_before(batch, shard, customer, index, |record| {
             match record.expires_by_age() {
                 true => Ok(None),
@@ -129,7 +131,8 @@ impl Store {
         self.delete_ended(batch, shard, customer, trim.before)
     }
 
-    /// Replaces each of a customer's records before `index` with its `remainder`.
+    /// Replaces each of a customer's records before `index` with the result of `remainder`, or
+    /// deletes it if that is `None`.
     pub(super) fn rewrite_before(
         &self,
         batch: &mut Batch,

@@ -179,7 +179,7 @@ impl Faults {
 /// With less free space than this, which is less than one table, an unexplained failure is attributed to a full disk.
 const NEARLY_FULL: u64 = 1 << 20;
 
-/// The error of the operating system, or else that of fjall.
+/// An error's message, taken from the underlying I/O error if there is one.
 fn text(error: &fjall::Error) -> String {
     match error {
         fjall::Error::Io(io) | fjall::Error::Storage(fjall::LsmError::Io(io)) => io.to_string(),
@@ -284,8 +284,9 @@ impl Faults {
 /// The marker file of a directory that is still being created.
 const UNFINISHED: &str = "unfinished";
 
-/// Checks the files or creates the directory, and then runs `open`. An interrupted creation, as on a full disk, holds no
-/// data but would look like damage, so it starts again.
+/// Checks the files or creates the directory, and then runs `open`. If an earlier creation was
+/// interrupted, for example by a full disk, the directory is deleted and created again: it holds no
+/// data, but would look damaged.
 pub(super) fn opening<T>(
     dir: &Path,
     open: impl FnOnce() -> Result<T, Damaged>,

@@ -1,10 +1,11 @@
 //! The history's secondary indexes.
 //!
-//! `ended` indexes ended executions: shard u16 | customer hash u64 | hash of journey and instance key u64 | run u32 ->
-//! `stored::EndedExecution`. `evicted` holds customers that are not in memory: shard u16 | customer hash u64 -> the
-//! packed customers with that hash. `unmatched` holds signals that moved nothing: shard u16 | log index u64 | place in
-//! the entry u32 (of the first signal) -> the newest signal's time (i64) followed by `stored::UnmatchedSignals` in log
-//! order. These are dropped after [`crate::limits::UNMATCHED_DAYS`].
+//! `ended` indexes ended executions: shard u16 | customer hash u64 | hash of journey and instance
+//! key u64 | run u32 -> `stored::EndedExecution`. `evicted` holds customers that are not in memory:
+//! shard u16 | customer hash u64 -> the packed customers with that hash. `unmatched` holds signals
+//! that matched no transition: shard u16 | log index u64 | place in the entry u32 (of the first
+//! signal) -> the newest signal's time (i64) followed by `stored::UnmatchedSignals` in log order.
+//! These are dropped after [`crate::limits::UNMATCHED_DAYS`].
 
 use super::engine;
 use super::fault::Damaged;

@@ -1,10 +1,11 @@
-//! An in-memory filter over all days of a busy shard's receipts, so that a new ID needs no lookup in any day's keyspace.
+//! An in-memory Bloom filter over a busy shard's receipt index, so that a new signal ID needs no
+//! lookup in each day's keyspace.
 //!
-//! Nothing of it is stored. Checkpoints fill it from the index while the shard has many lookups, and it is dropped when
-//! they stop, so a start does not wait for it and an idle node has none.
+//! The filter is not stored. Checkpoints build it from the index while the shard has many lookups,
+//! and drop it when they stop, so it neither delays startup nor uses memory on an idle node.
 //!
-//! It never denies a receipt that the index has. It is created and filled under the shard's writer lock, under which every
-//! writer also adds its receipts before it commits them, and it is consulted only once the scan is complete.
+//! It has no false negatives. It is built under the shard's writer lock, every writer adds its
+//! receipts under that lock before committing them, and lookups use it only once it is complete.
 
 use super::engine::Space;
 use super::fault::Damaged;
@@ -34,7 +35,7 @@ struct Bloom {
 }
 
 impl Bloom {
-    /// A filter with room for twice as many receipts.
+    /// Creates a filter with room for twice `receipts`, to allow for growth.
     fn new(receipts: usize) -> Bloom {
         let words = (2 * receipts.max(BUSY_LOOKUPS)).div_ceil(PER_WORD);
         Bloom {

@@ -24,7 +24,8 @@ impl Store {
         self.receipt_filters.add(shard, receipts.keys().copied());
         let mut sorted: Vec<_> = receipts.iter().collect();
         sorted.sort_unstable();
-        // Receipts are written before the mark. If a crash loses their records, replaying the log restores them.
+        // Receipts are committed before the records that they point to. If a crash loses those
+        // records, replaying the log restores them.
         let mut batch = self.db.batch();
         for (hash, (index, sub)) in sorted {
             let mut value = [0u8; 12];
@@ -99,7 +100,7 @@ impl Store {
             names.remove(&day_name(*day));
         }
         self.faults.list(&names)?;
-        // A day's files are deleted under the lock on all days, which blocks receipt lookups.
+        // Receipt lookups are blocked while the files are deleted, because `days` is still locked.
         for (_, old) in dropped {
             self.faults
                 .writing("dropping a day of receipts", || self.db.drop_space(old))?;

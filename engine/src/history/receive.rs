@@ -1,9 +1,10 @@
 //! Receives a shard's history from another node, and deletes a shard's history.
 //!
-//! Received data is written to its final location immediately, but takes effect only when the mark advances at the end.
-//! Until then, the shard is *ahead*: it has history beyond its mark that is ignored. Those records are deleted before a
-//! checkpoint or another transfer writes there, so that a customer's values never overlap. Index entries are kept, because
-//! they will be valid once the replica catches up.
+//! Received data is written to its final location immediately, but takes effect only at the end,
+//! when the shard's *mark* (the log position up to which its history is complete) advances. Until
+//! then, the shard is *ahead*: it has history beyond its mark that is ignored. Those records are
+//! deleted before a checkpoint or another transfer writes there, so that a customer's values never
+//! overlap. Index entries are kept, because they will be valid once the replica catches up.
 //!
 //! [`HistoryCheck`] validates the records.
 
@@ -25,7 +26,8 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-/// The key `shard u16 | 1` in `marks` holds a `stored::HistoryAhead` while the shard is ahead.
+/// The key `shard u16 | 1` in `marks` holds a `stored::HistoryAhead` while the shard has history
+/// from an unfinished transfer.
 const AHEAD: u8 = 1;
 /// The key `shard u16 | 2` exists while the shard's history is being deleted.
 const FORGOTTEN: u8 = 2;
@@ -47,7 +49,7 @@ pub use HistoryCheck as Check;
 pub(super) struct ShardWriter {
     /// Whether the other fields have been loaded from disk.
     ready: bool,
-    /// The last log index of the ignored history beyond the mark, or 0 if there is none.
+    /// The last log index that an unfinished transfer may have written, or 0 if there is none.
     ahead: u64,
     taking: Option<IncomingHistory>,
 }
@@ -57,7 +59,8 @@ impl ShardWriter {
         self.ahead
     }
 
-    /// Abandons the incoming transfer for a checkpoint. The transfer must restart from the new mark.
+    /// Abandons the incoming transfer because a local checkpoint has been written. The sender must
+    /// start again from the checkpoint's position.
     pub(super) fn interrupt(&mut self) {
         self.taking = None;
     }
@@ -113,8 +116,8 @@ impl Store {
         Ok(mark.max(writer.ahead))
     }
 
-    /// Stores one piece of a shard's history. Receipts are kept for `days`, and later ones are filed under the last of those
-    /// days.
+    /// Stores one piece of a shard's history. Receipts from before `days` are dropped, and those
+    /// from after it are stored under its last day.
     ///
     /// # Errors
     /// If the piece is invalid, out of order, for another shard or cannot be written. The transfer then ends and is
@@ -263,7 +266,8 @@ impl Store {
         Ok(())
     }
 
-    /// Marks the shard as ahead, and deletes anything that an earlier transfer left beyond its mark.
+    /// Records on disk that a transfer up to `up_to` has begun. First deletes whatever an earlier,
+    /// unfinished transfer wrote after the log index `has`.
     fn begin_taking(
         &self,
         shard: u16,
@@ -329,7 +333,8 @@ impl Store {
         }
         let hashes = receipts.values().flatten().map(|(hash, _)| *hash);
         self.receipt_filters.add(shard, hashes);
-        // Hold the lock until the commit, because a dropped day cannot be written to.
+        // Hold the lock until the commit, so that no day's keyspace can expire and be dropped
+        // meanwhile.
         let days = self.days.lock();
         for (day, receipts) in receipts {
             let Some(keyspace) = days.get(day) else {
@@ -345,7 +350,8 @@ impl Store {
         self.faults.writing("writing history", || batch.commit())
     }
 
-    /// Completes a transfer up to the log index `up_to` by advancing the mark durably. Returns the mark's log index.
+    /// Completes a transfer that must reach at least `up_to`, and makes it durable. Returns the log
+    /// index up to which the shard's history is now complete.
     ///
     /// # Errors
     /// The transfer is incomplete or cannot be written. None of it then takes effect.
@@ -396,7 +402,8 @@ impl Store {
         Ok(has)
     }
 
-    /// Clears the history beyond the mark, before a checkpoint up to `up_to` writes there.
+    /// Deletes the records that an unfinished transfer wrote after the log index `has`, so that
+    /// they cannot overlap those of a checkpoint up to `up_to`.
     pub(super) fn catch_up(
         &self,
         batch: &mut Batch,
@@ -435,7 +442,8 @@ impl Store {
         })
     }
 
-    /// Deletes the selected keys with a prefix. For a day's receipts, it stops if that day is dropped.
+    /// Deletes the keys under `prefix` that `goes` accepts. If the keyspace holds one `day`'s
+    /// receipts, stops early when that day expires.
     fn remove(
         &self,
         from: &Space,
@@ -460,7 +468,8 @@ impl Store {
                 }
             }
             if !batch.is_empty() {
-                // The lock prevents writes to a day that is being dropped. Signals need it too, so hold it briefly.
+                // The lock prevents writes to a day that is being dropped. Receipt lookups need it
+                // too, so hold it briefly.
                 let days = day.map(|day| (day, self.days.lock()));
                 if let Some((day, days)) = &days
                     && !days.contains_key(day)

@@ -8,10 +8,10 @@ use crate::wire::fields;
 use fjall::KvPair;
 
 const DOING: &str = "reading records";
-/// How many values of other customers are skipped before seeking is cheaper.
+/// The maximum number of other customers' values to step over. Beyond this, seeking is cheaper.
 const LONGEST_SKIP: usize = 32;
 
-/// A position in the records of a shard. It may not see what is written after its first read.
+/// A cursor over a shard's records. It may not see records written after its first read.
 pub struct Scan<'a> {
     store: &'a Store,
     shard: u16,

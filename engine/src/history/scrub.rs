@@ -26,7 +26,8 @@ const PADDING_BYTES: usize = 4 << 20;
 const PADDINGS: usize = 32;
 /// How long each step waits for flushes, and for readers to release old rows.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// The longer timeout that applies once tables are being rewritten, when giving up could waste hours of reading.
+/// The timeout once tables are being rewritten. It is longer, because giving up then could waste
+/// hours of reading.
 const LONG_PATIENCE: Duration = Duration::from_secs(600);
 /// How long one attempt to pause fjall's worker takes at most.
 const PAUSE_WITHIN: Duration = Duration::from_secs(1);
@@ -65,7 +66,7 @@ struct Scrub<'a> {
     /// A small keyspace, which is flushed to make fjall release old rows and files.
     marks: Keyspace,
     patience: Duration,
-    /// The sequence number at the start. Later rows are left alone.
+    /// fjall's sequence number when the scrub began. Rows written later are not scrubbed.
     started: u64,
 }
 
@@ -90,7 +91,8 @@ impl Store {
             scrub.flush(&scrub.marks)?;
             Ok(scrub.watermark() >= scrub.started)
         })?;
-        // These flushes queue behind the worker's compaction, so every later table is written with the new watermark.
+        // Replacing the journal waits for flushes, which queue behind any running compaction. Every
+        // compaction after this therefore uses the new watermark, and drops the old rows.
         scrub.replace_journal(scrub.dir(), &scrub.space("catalog").ok_or(UNOPENED)?)?;
         scrub.patience = LONG_PATIENCE;
         for name in CUSTOMER_SPACES {
@@ -174,7 +176,8 @@ impl<'a> Scrub<'a> {
         }
     }
 
-    /// Runs `step` while fjall's only worker neither flushes nor compacts, because it is waiting for the lock to flush `marks`.
+    /// Runs `step` with fjall's only background worker paused. fjall has no API for that, so this
+    /// takes the flush lock of `marks` and queues a flush, on which the worker blocks.
     fn with_worker_paused(&self, step: impl Fn() -> Result<(), String>) -> Result<(), String> {
         let takes_all_flushes = || {
             let started = Instant::now();
@@ -273,7 +276,8 @@ impl<'a> Scrub<'a> {
                     self.flush(&space)?;
                 }
             }
-            // The worker deletes journals after a flush, and has done so before it starts the next.
+            // The worker deletes old journals after each flush. Once one more flush has finished,
+            // the cleanup for the flushes above is certain to be done.
             self.flush(&self.marks)?;
             is_repeat = true;
             Ok(journals(dir)?.is_disjoint(&old))

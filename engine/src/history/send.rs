@@ -34,7 +34,7 @@ pub struct OutgoingHistory {
     snapshot: Snapshot,
     next: Next,
     packing: Packing,
-    /// The newest record up to `after`, and up to `up_to`.
+    /// The newest record seen at or before `after`, and the newest at or before `up_to`.
     newest: [Option<super::Record>; 2],
 }
 
@@ -43,7 +43,8 @@ pub use OutgoingHistory as Giving;
 
 /// The current phase of a transfer.
 enum Next {
-    /// Customers' records, and the last customer whose index entries have yet to be sent.
+    /// Sending customers' records. Also holds the hash of the current customer, whose index entries
+    /// follow their last record.
     Customers(Rows, Option<u64>),
     /// The receipts of the current day, and the remaining days.
     Receipts(Option<(u32, Rows)>, VecDeque<(u32, Space)>),
@@ -68,7 +69,8 @@ impl Store {
     ) -> Result<OutgoingHistory, String> {
         let text = |e: Damaged| e.to_string();
         self.sound().map_err(text)?;
-        // The writer lock keeps the mark and the list of days consistent.
+        // Hold the writer lock, so that no checkpoint is written between taking the snapshot and
+        // reading the log position that it covers.
         let writer = self.writer(shard);
         let mut writer = writer.lock();
         self.ready(shard, &mut writer).map_err(text)?;

@@ -116,8 +116,9 @@ impl Store {
         })
     }
 
-    /// Frees the write buffers after a burst of load. This takes two calls, which successive shards make, because fjall
-    /// frees a flushed memtable only when the next flush starts (3.1, `Keyspace::inner_rotate_memtable`).
+    /// Frees the write buffers after a burst of load. This takes two calls (each idle shard makes
+    /// one), because fjall frees a flushed memtable only when the next flush starts (3.1,
+    /// `Keyspace::inner_rotate_memtable`).
     ///
     /// # Errors
     /// History cannot be written.
@@ -139,7 +140,7 @@ impl Store {
         Store::over(Db::Memory(memory), Faults::new(None), BTreeSet::new())
     }
 
-    /// `names` are the keyspaces that must already exist.
+    /// Opens the store's keyspaces in `db`. Fails if any of `names` is missing.
     fn over(db: Db, faults: Faults, mut names: BTreeSet<String>) -> Result<Store, Damaged> {
         let found = faults.reading("opening it", || Ok(db.names()))?;
         faults.complete(&names, found.iter().map(String::as_str))?;
@@ -267,7 +268,8 @@ impl Store {
         const DOING: &str = "reading records";
         let first = record_key(shard, customer, 0);
         let high = record_key(shard, customer, u64::MAX);
-        // The value that contains `from` may start earlier.
+        // Each value holds several records and is keyed by the first, so `from` may be inside a
+        // value with an earlier key.
         let before = self.faults.reading(DOING, || {
             if from == 0 {
                 return Ok(None);
@@ -337,7 +339,8 @@ impl Store {
         )
     }
 
-    /// Visits rows. Each step is guarded, because any of them can run into damage.
+    /// Visits each key and value, converting fjall's errors and panics to [`Damaged`] at every
+    /// step.
     pub(super) fn each_value(
         &self,
         begin: impl FnOnce() -> Rows,
@@ -380,7 +383,7 @@ impl Store {
             .transpose()
     }
 
-    /// The encoded mark.
+    /// [`Self::mark`], without decoding it.
     pub(super) fn raw_mark(&self, shard: u16) -> Result<Option<bytes::Bytes>, Damaged> {
         let found = self
             .faults

@@ -87,7 +87,7 @@ impl Store {
         Ok(entries.collect())
     }
 
-    /// Drops the oldest entries of each workspace.
+    /// Deletes each workspace's entries that are older than [`STREAM_KEPT`].
     pub(super) fn expire_streamed(&self, shard: u16, now: Time) -> Result<(), Damaged> {
         let oldest = now.0.saturating_sub(STREAM_KEPT.0);
         let last = key(shard, u64::MAX, (u64::MAX, u64::MAX));

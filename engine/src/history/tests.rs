@@ -157,7 +157,8 @@ fn damage_in_any_file_is_named_or_does_no_harm() {
                     named += 1;
                 }
                 Ok(after) if after == before => {}
-                // A consistent older state is acceptable, because the node compares the marks with its checkpoints.
+                // Losing the latest writes is acceptable if the marks move back too, because the
+                // node then sees that history ends before its checkpoint.
                 Ok(after) => assert!(
                     after.marks.iter().zip(&before.marks).all(|(a, b)| a < b),
                     "{} {how}: something is missing, and the marks do not tell: {after:?}",

@@ -129,7 +129,8 @@ fn the_next_call_finishes_an_interrupted_deletion() {
     }
 }
 
-/// Values of one customer must not overlap, or a record would be looked for in the wrong one.
+/// A customer's stored values must cover disjoint ranges of log indexes, or a lookup by index could
+/// read the wrong value.
 #[test]
 fn history_beyond_the_mark_is_cleared_before_the_next_write() {
     let dir = tempfile::tempdir().expect("a folder");
@@ -160,7 +161,7 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
     assert_eq!(store.mark(SHARD).map(|m| m.map(|m| m.up_to)), Ok(Some(4)));
     take(&store, &pieces(&first, 4, 30));
     assert_eq!(store.reach(SHARD), Ok(30));
-    // A local checkpoint comes first.
+    // A local checkpoint is written before the transfer completes, which cancels the transfer.
     checkpoint(&store, SHARD, 5..=9);
     found_beside(&store, 9);
     assert_eq!(store.reach(SHARD), Ok(30));
@@ -169,7 +170,7 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
         late.contains("a checkpoint has since been written"),
         "{late}"
     );
-    // A sender that has an outdated mark sends more than is needed.
+    // The sender starts from an outdated position, so it sends records that the store already has.
     take(&store, &pieces(&first, 2, 30));
     assert_eq!(store.taken(SHARD, 25), Ok(30));
     found_beside(&store, 30);
@@ -199,7 +200,7 @@ fn unmatched_signals_of_one_place_stay_together() {
             bytes: signal.encode_to_vec().into(),
         });
     };
-    // A decision with many unmatched signals follows enough others to reach the limit of one value.
+    // The 90 unmatched signals of one decision straddle the limit of 512 per stored value.
     for index in 1..=500 {
         note(index, 0);
     }

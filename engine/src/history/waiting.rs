@@ -25,7 +25,6 @@ pub type RunKey = (u64, u64, u32);
 /// An encoded index row, and the log position of its decision.
 #[derive(Clone, Debug)]
 pub struct Note {
-    /// The log index.
     pub index: u64,
     /// The decision's position within the log entry.
     pub sub: u32,
@@ -42,7 +41,7 @@ pub struct Batch {
     pub ended: BTreeMap<RunKey, Bytes>,
     /// Evicted customers by hash; `None` if they have been reloaded.
     pub evicted: BTreeMap<u64, Option<Arc<[u8]>>>,
-    /// Signals that moved nothing, in log order.
+    /// Signals that matched no transition, in log order.
     pub unmatched: Vec<Note>,
     /// The times of the decisions that event streams read, by workspace hash and position.
     streamed: BTreeMap<(u64, StreamPosition), Time>,
@@ -159,7 +158,7 @@ impl Waiting {
         self.now.evicted.insert(customer, packed);
     }
 
-    /// Adds a signal that moved nothing.
+    /// Adds a signal that matched no transition.
     pub fn unmatched(&mut self, note: Note) {
         self.now.bytes += note.bytes.len() as u64 + RECORD_OVERHEAD;
         self.now.unmatched.push(note);
@@ -269,7 +268,7 @@ impl Waiting {
         found
     }
 
-    /// Looks in both batches, the older first.
+    /// Applies `f` to the batch that is being checkpointed, if any, and then to the current one.
     fn both<T>(&self, f: impl Fn(&Batch) -> Option<T>) -> impl Iterator<Item = T> {
         let taken = self.taken.as_ref().and_then(|taken| f(taken));
         taken.into_iter().chain(f(&self.now))

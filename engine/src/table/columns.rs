@@ -14,7 +14,7 @@ use sojourn_proto::v1::{self, table_column::Kind};
 #[derive(Default)]
 pub(super) struct Columns<'a> {
     sources: Sources,
-    /// The index of each source, and its value in the current signal.
+    /// The column index of each of `sources`. `texts` holds their values for the current signal.
     values: Vec<usize>,
     texts: Vec<String>,
     conditions: Conditions,
@@ -55,7 +55,7 @@ impl<'a> Columns<'a> {
         !self.values.is_empty() || !self.condition_types.is_empty()
     }
 
-    /// Appends the values of an encoded `v1::Signal`.
+    /// Evaluates the signal columns for an encoded `v1::Signal`, and appends their values to `to`.
     pub fn of_signal(&mut self, signal: &[u8], to: &mut Vec<u8>) -> Result<(), Unreadable> {
         if !self.reads_signals() {
             return Ok(());

@@ -3,7 +3,7 @@
 use crate::convert::Unreadable;
 use crate::wire::{field, fields};
 
-/// A `stored::Decision`, without its parts.
+/// The top-level fields of a `stored::Decision`, without its per-execution parts.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Outline<'a> {
     pub workspace: &'a [u8],
@@ -50,7 +50,7 @@ pub(super) struct Part<'a> {
     pub journey: &'a str,
     pub instance: Option<&'a str>,
     pub run: u32,
-    /// The encoded `stored::Origin` of an adopted execution.
+    /// The encoded `stored::Origin`, if a merge moved the execution here from another record.
     pub origin: Option<&'a [u8]>,
     pub has_events: bool,
 }

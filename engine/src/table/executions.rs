@@ -1,4 +1,4 @@
-//! Turns the parts of a customer's decisions into the rows of their executions.
+//! Builds the event table's execution rows from the events in a customer's decisions.
 
 use super::columns::Columns;
 use super::decision::{Outline, Part};
@@ -19,7 +19,7 @@ use sojourn_proto::stored::{self, event_moves::What};
 use sojourn_proto::v1::{self, CauseKind};
 use std::collections::HashMap;
 
-// The numbers of the kinds of `v1::Event`.
+// Protobuf field numbers of the event kinds in `v1::Event`.
 const STARTED: u32 = 10;
 const FACT: u32 = 11;
 const VARIABLE: u32 = 12;
@@ -29,9 +29,11 @@ const SIGNAL_TAKEN: u32 = 30;
 const ENDED: u32 = 32;
 const REFUSED: u32 = 33;
 const ASSIGNED: u32 = 130;
-/// The other kinds in `stored::EventMoves`, which are rare enough to decode.
+/// Field numbers of the remaining events that reports use. These are rare, so they are fully
+/// decoded as `stored::EventMoves`.
 const DECODED: [u32; 7] = [21, 23, 24, 25, 26, ENDED, 120];
-/// `Kept`, `Seen`, `Unmatched` and `Acted`, which only a signal that reached the execution causes.
+/// Field numbers of `Kept`, `Seen`, `Unmatched` and `Acted`. Any of these events proves that the
+/// decision's signal reached the execution.
 const SIGNS_OF_SIGNAL: [u32; 4] = [13, 14, 22, 38];
 
 /// Collects the executions of one customer at a time, reusing its buffers.
@@ -39,12 +41,14 @@ const SIGNS_OF_SIGNAL: [u32; 4] = [13, 14, 22, 38];
 pub(super) struct Executions {
     /// The executions, in the order in which they started.
     all: Vec<Execution>,
-    /// Each execution's index in `all`, by slot and run on this record.
+    /// Each execution's index in `all`, keyed by its hash of journey and instance, and its run
+    /// number.
     indexes: HashMap<(u64, u32), usize>,
     /// The rows for the current input's effects, which are written after the input's own row.
     variables: Vec<u8>,
     moves: Vec<u8>,
-    /// The time of each split that has counted the customer, and its value in [`AFTER_SPLIT`].
+    /// For each experiment that the customer has joined, the time of joining and the text to put in
+    /// the [`AFTER_SPLIT`] column.
     splits: Vec<(i64, String)>,
 }
 
@@ -55,7 +59,7 @@ struct Execution {
     ending: Ending,
 }
 
-/// A decision, with the values of its signal.
+/// An encoded decision, with the column values of its signal.
 pub(super) struct Decided<'a> {
     pub workspace: &'a str,
     pub hash: u64,
@@ -65,7 +69,8 @@ pub(super) struct Decided<'a> {
 }
 
 impl Decided<'_> {
-    /// Whether an encoded part is the first of its journey. Instances that a signal only wakes come after the others.
+    /// Whether `part` is the decision's first part for `journey`. The instance that a signal is
+    /// addressed to comes before those that only see its change to the customer.
     fn is_first(&self, part: &[u8], journey: &str) -> bool {
         let mut parts = fields(self.bytes).flatten().filter(|one| one.number == 9);
         let first = parts
@@ -116,7 +121,8 @@ impl Executions {
         }
     }
 
-    /// Marks a signal whose time does not show that it came after a split.
+    /// Sets [`AFTER_SPLIT`] on a signal that arrived after the customer joined an experiment, but
+    /// whose timestamp is no later, for example because it was truncated to whole seconds.
     pub fn mark_splits(&self, time: i64, values: &mut Vec<u8>) {
         for (split, name) in &self.splits {
             if (counts_from(Time(*split)).0..=*split).contains(&time) {
@@ -125,7 +131,8 @@ impl Executions {
         }
     }
 
-    /// Adds an encoded `stored::Part`.
+    /// Adds the rows for one execution's events in one decision. `bytes` is an encoded
+    /// `stored::Part`.
     pub fn add(
         &mut self,
         decided: &Decided<'_>,
@@ -142,9 +149,11 @@ impl Executions {
         let time = decided.outline.occurred;
         let input = |values| Row::Input { time, values };
         let mut current = input(decided.values);
-        // A signal that changes the customer also wakes their other instances, without reaching them.
+        // Work out whether the signal was addressed to this execution. A signal that changes the
+        // customer also re-evaluates their other instances, which must not get its column values.
         let mut has_reached = part.instance.is_none() || !decided.outline.changes_customer;
-        // Variables and exits may follow from the signal, or only from the change of the customer.
+        // A variable change or an exit is inconclusive: the change to the customer alone can cause
+        // one.
         let mut may_have_reached = false;
         let (mut waiting, mut ends) = (Vec::new(), None);
         for event in fields(bytes) {
@@ -242,8 +251,9 @@ impl Executions {
         Ok(cause == CauseKind::Signal)
     }
 
-    /// A signal that repeats a variable's value leaves only a fact with its time. Returns whether the fact came from a
-    /// signal, rather than being a trigger's note.
+    /// Handles a `Fact` event, and returns whether it came from a signal rather than from a
+    /// trigger's bookkeeping. A signal that sets a variable to its current value records only such
+    /// a fact, which becomes a [`Row::Repeated`].
     fn fact(&mut self, event: &[u8], columns: &Columns<'_>) -> Result<bool, Unreadable> {
         let name = match NoteKey::of(field(event, 1)?.text()?) {
             Some(NoteKey::Since(name)) => name,
@@ -327,8 +337,8 @@ impl Executions {
         self.moves.clear();
     }
 
-    /// Adds a row for a split that counted the customer. This must come from history, because a later draw replaces the
-    /// assignment in the record.
+    /// Adds a row if a split counted the customer in its experiment. The group is read from
+    /// history, because the customer's record keeps only the latest assignment.
     fn assigned(
         &mut self,
         journey: &str,
@@ -399,7 +409,8 @@ fn is_taken(input: Row<'_>) -> bool {
     matches!(input, Row::Taken { .. })
 }
 
-/// If a field of a part is an event, returns the field that says what it is.
+/// If `event` is an event field of a `stored::Part`, returns the field that is set in its `what`
+/// oneof.
 pub(super) fn kind_of(event: Field<'_>) -> Result<Option<Field<'_>>, Unreadable> {
     if event.number != 5 {
         return Ok(None);

@@ -9,7 +9,7 @@ use crate::wire::{field, fields, take_bytes};
 use sojourn_journey::signal::FEEDBACK;
 use sojourn_proto::v1::{MessageEvent, message_event::Kind};
 
-// The numbers of the kinds of `v1::Event`, and of the outcome `skipped`.
+// Protobuf field numbers of event kinds in `v1::Event`, and of the action outcome `skipped`.
 const SETTLED: u32 = 21;
 const RETRIED: u32 = 34;
 const UNRENDERED: u32 = 42;
@@ -19,14 +19,14 @@ const SKIPPED: u32 = 3;
 #[derive(Default)]
 pub(super) struct Messages {
     follower: Follower<'static>,
-    /// Encoded decisions that matter only if a later decision has a message outcome. Many records have no outcome, so theirs
-    /// are never decoded.
+    /// Encoded decisions that matter only if a later decision has a message outcome. Many customers
+    /// have no messages, and their decisions are then never decoded.
     deferred: Vec<u8>,
     events: Vec<MessageEvent>,
 }
 
 impl Messages {
-    /// Takes the record's next decision, and the signal that caused it.
+    /// Adds the customer's next decision. `signal` is its cause, if that is a signal.
     pub fn add(&mut self, decision: &[u8], signal: Option<&[u8]>) -> Result<(), Unreadable> {
         if self.deferred.len() < DEFERRED_DECISION_BYTES && !may_have_outcome(decision, signal)? {
             put_bytes(&mut self.deferred, decision);
@@ -45,7 +45,8 @@ impl Messages {
             return Ok(());
         };
         for event in self.follower.add(&decision)? {
-            // Below feature level 8, opens were not counted, so those emails would only lower the rates.
+            // Skip emails from before feature level 8. Their opens were not counted, so including
+            // them would understate the open rate.
             if decision.counted.is_some() && !matches!(event.kind(), Kind::Waiting | Kind::Skipped)
             {
                 self.events.push(MessageEvent {

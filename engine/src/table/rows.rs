@@ -1,8 +1,9 @@
 //! The rows of the event table, and their encoding on pages and in memory. Nodes of different releases exchange them, so
 //! a new kind of row needs a feature level.
 //!
-//! A row is a tag and its fields. Names are numbers on their page, from 1, and columns are indexes in the request. Values
-//! stay text, so that removing a customer's rows leaves nothing of theirs behind.
+//! A row is a tag and its fields. A name is a 1-based index into the page's list of names, and a
+//! column is an index into the request's columns. Values are not interned, so removing a customer's
+//! rows removes all of their data.
 
 use crate::wire::{take_bytes, take_fixed, take_varint};
 use prost::encoding::encode_varint;
@@ -11,11 +12,13 @@ use sojourn_paths::Ending;
 
 // These columns are added without being requested, so their indexes lie beyond all requested columns. Earlier releases
 // ignore them.
-/// In an input: identifies a signal that concerned several executions of one journey.
+/// A column of [`Row::Input`] that identifies its signal, if that affected several executions of
+/// one journey.
 pub const SHARED: usize = 1_000;
-/// In an execution's last `Variable` row: one of [`ENDINGS`].
+/// A column of an execution's last [`Row::Variable`] that says how it ended: one of [`ENDINGS`].
 pub const ENDING: usize = 1_001;
-/// In a signal: `JOURNEY SPLIT`, if it arrived after that split but has a time within the same second.
+/// A column of [`Row::Signal`] with the text `JOURNEY SPLIT`. It shows that the signal arrived
+/// after the customer passed that split, when both have times within the same second.
 pub const AFTER_SPLIT: usize = 1_002;
 /// The values of the column [`ENDING`].
 pub const ENDINGS: [(&str, Ending); 4] = [
@@ -34,7 +37,7 @@ pub enum Row<'a> {
     Linked(u64),
     /// The values of attribute and split columns.
     Constants(Values<'a>),
-    /// A signal. Signals are in time order. Name 0 is a type that has no number.
+    /// A signal. Signals are in time order. `name` is 0 if the signal's type is unknown.
     Signal {
         name: u32,
         time: i64,
@@ -44,7 +47,8 @@ pub enum Row<'a> {
     Omitted { time: i64, values: Values<'a> },
     /// An encoded `v1::MessageEvent`.
     Message(&'a [u8]),
-    /// An execution, or with version 0 its continuation on this record after a merge. `time` orders the pieces.
+    /// Starts an execution's rows. Version 0 means that a merge moved the execution here, and its
+    /// earlier rows are under another record. `time` puts such fragments in order.
     Execution {
         journey: u32,
         id: ExecutionId,
@@ -55,7 +59,8 @@ pub enum Row<'a> {
     Input { time: i64, values: Values<'a> },
     /// A signal that waits for a hold to end.
     Waiting { time: i64, values: Values<'a> },
-    /// The first waiting signal is the next input. Its values don't count if it was refused.
+    /// The execution's next input is its oldest [`Row::Waiting`] signal, whose values are ignored
+    /// if it was refused.
     Taken { is_refused: bool },
     /// The input set a variable of the journey.
     Variable(Values<'a>),
@@ -69,7 +74,7 @@ pub enum Row<'a> {
         time: i64,
         is_caused: bool,
     },
-    /// Something happened within a stage.
+    /// An event that does not change the stage, such as a failed action or a reached goal.
     Detail { name: u32, time: i64 },
     /// The experiment of a split counted the customer in this group.
     Counted {
@@ -78,13 +83,13 @@ pub enum Row<'a> {
         version: u32,
         time: i64,
     },
-    /// A migration continued the current visit under this name.
+    /// A migration renamed the current stage to this name. The visit continues.
     Continued(u32),
     /// A migration from this version mapped one stage to another.
     Mapped { version: u32, from: u32, to: u32 },
 }
 
-/// Pairs of a column and its text.
+/// Encoded pairs of a column index and its value, as written by [`put_value`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Values<'a>(pub &'a [u8]);
 
@@ -121,7 +126,6 @@ fn take_text<'a>(from: &mut &'a [u8]) -> Option<&'a str> {
 }
 
 impl Row<'_> {
-    /// Appends the row.
     pub fn write(&self, to: &mut Vec<u8>) {
         let mut put = |tag: u8, numbers: &[u32], wide: &[u64], bytes: &[&[u8]]| {
             to.push(tag);

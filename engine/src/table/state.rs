@@ -1,4 +1,5 @@
-//! Reads what a customer's record contributes to the table: links, attributes, groups and the trace.
+//! Reads what a customer's record contributes to the table: links, attributes, split groups and the
+//! trace of signals.
 
 use super::columns::{Columns, put_stored};
 use super::rows::{Row, Values, put_value};
@@ -22,7 +23,7 @@ pub(super) struct Record<'a> {
     pub is_needed: bool,
 }
 
-/// Writes the first rows of customers.
+/// Writes the header rows that precede a customer's events: key, links and constant columns.
 pub(super) struct States<'a> {
     pub workspace: &'a str,
     pub with_links: bool,
@@ -90,7 +91,8 @@ impl States<'_> {
                 _ => {}
             }
         }
-        // Choosing between an identifier and an attribute of the same name takes the whole customer.
+        // A requested attribute shares its name with an identifier. Decode the whole customer, so
+        // that `Customer::field` can choose between them.
         match wants_identifier {
             true => self.attributes(&customer_from(&mut decode(state)?)?, columns),
             false => self.values.append(&mut attributes),
@@ -117,7 +119,7 @@ impl States<'_> {
         to.len()
     }
 
-    /// Returns whether any link was written since `start`.
+    /// Writes the constant columns, and returns whether any link row was written since `start`.
     fn finish(&self, start: usize, to: &mut Vec<u8>) -> bool {
         let has_rows = to.len() > start;
         if !self.values.is_empty() {
@@ -126,7 +128,7 @@ impl States<'_> {
         has_rows
     }
 
-    /// Reads `stored::CustomerLinks`.
+    /// Writes a [`Row::Linked`] for each link in an encoded `stored::CustomerLinks`.
     fn links(&self, links: &[u8], to: &mut Vec<u8>) -> Result<(), Unreadable> {
         for link in fields(links) {
             let link = link?;
@@ -138,7 +140,7 @@ impl States<'_> {
         Ok(())
     }
 
-    /// Reads a `stored::Assignment`.
+    /// Adds the group in an encoded `stored::Assignment` to the columns that ask for its split.
     fn assignment(&mut self, stored: &[u8], columns: &Columns<'_>) -> Result<(), Unreadable> {
         let (journey, name) = (field(stored, 1)?.text()?, field(stored, 2)?.text()?);
         for &(column, split) in &columns.splits {

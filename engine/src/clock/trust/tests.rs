@@ -45,7 +45,8 @@ fn running() -> Trust {
 #[test]
 fn a_jump_is_followed_only_if_a_majority_keeps_it() {
     let month = 30 * DAY;
-    // The node's time at once, after ten seconds, and after an hour.
+    // `expected` is how far the node's time is ahead immediately, after ten seconds and after an
+    // hour.
     for (clocks, nodes, expected) in [
         (vec![month, 0, 0], 3, [Some(0); 3]),
         (vec![-month, 0, 0], 3, [Some(0); 3]),
@@ -104,7 +105,7 @@ fn a_start_waits_unless_the_time_is_explained() {
             steady: (uptime >= 0).then_some(steady),
         })
     };
-    // The node's time at once, and after ten seconds.
+    // `expected` is how far the node's time is ahead immediately and after ten seconds.
     for (remembered, uptime, clocks, nodes, expected) in [
         (None, 5, vec![DAY, 0, 0], 3, [Some(0); 2]),
         (None, 5, vec![DAY, 0], 3, [None; 2]),

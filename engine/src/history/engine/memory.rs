@@ -65,8 +65,8 @@ impl Inner {
 }
 
 impl Memory {
-    /// Simulates a power failure, which the oldest `kept(n)` of the `n` unsynced batches survive. The store must not be in
-    /// use. This also clears injected failures.
+    /// Simulates a power failure. Of the `n` unsynced batches, only the oldest `kept(n)` survive.
+    /// The store must not be in use. This also clears injected failures.
     pub fn crash(&self, kept: impl FnOnce(usize) -> usize) {
         let mut inner = self.inner.lock();
         let kept = kept(inner.unsynced.len());

@@ -22,7 +22,8 @@ const TABLE_BYTES: u64 = 128 << 20;
 /// Level ratios that give a level no capacity at all, and an unlimited one.
 const NO_CAPACITY: f32 = 1e-20;
 const UNLIMITED: f32 = 1e38;
-/// How often the tables are searched, because the worker can move old rows to another table.
+/// The maximum number of searches for old rows. One may not be enough, because a background
+/// compaction can move them to another table.
 const PASSES: usize = 10;
 
 /// The start of all keys in one range, usually a shard and a customer's hash.
@@ -56,7 +57,7 @@ impl Ranges<'_> {
         read.map_err(|e| e.to_string())
     }
 
-    /// Returns once a search has found no old version in any table.
+    /// Rewrites tables until none holds an outdated version of a row in the ranges.
     pub(super) fn compact(&self) -> Result<(), String> {
         for _ in 0..PASSES {
             let (tables, mut affected) = (self.tables(), Vec::new());
@@ -142,7 +143,9 @@ impl Ranges<'_> {
             let tables = written.map(|new| new.0).unwrap_or_default();
             Ok(tree.register_tables(&tables, None, None, &[], 0)?)
         })?;
-        // The strategy merges the level that is furthest over its capacity, and counts levels from the highest occupied one.
+        // Configure fjall's leveled strategy to merge exactly the new table down. It picks the
+        // level that is furthest over its capacity, and numbers levels from the highest occupied
+        // one.
         let strategy = Leveled::default().with_l0_threshold(1);
         self.run(match (1..level).find(|upper| self.bytes(*upper) > 0) {
             None => strategy.with_table_target_size(u64::MAX),
@@ -162,7 +165,8 @@ impl Ranges<'_> {
     /// Frees one level above the occupied lower levels, or two if level 0 has tables. Returns the highest occupied level
     /// below level 0.
     fn make_room(&self) -> Result<u8, String> {
-        // An interrupted scrub leaves extra levels, which deletions would have to fill before they freed any space.
+        // Merge away any extra levels that an interrupted scrub left. Tombstones would otherwise
+        // have to pass through them all before freeing any space.
         let needed = 2 + (self.space.disk_space() / TOP_BYTES).max(1).ilog10();
         let highest = LAST_LEVEL + 1 - needed.clamp(3, 5) as u8;
         for level in self.close_gaps()?..highest {
@@ -190,7 +194,8 @@ impl Ranges<'_> {
         Ok(top)
     }
 
-    /// Moves a level to an empty one. Overlapping tables have to be merged, because a move puts them into one run.
+    /// Moves a level's tables to an empty level. If they overlap they are merged instead, because
+    /// fjall treats moved tables as one sorted run.
     fn shift(&self, from: u8, to: u8) -> Result<(), String> {
         let version = self.space.tree.current_version();
         match version

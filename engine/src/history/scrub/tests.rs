@@ -129,7 +129,8 @@ fn has_rows(store: &Store, expected: &BTreeMap<Vec<u8>, Vec<u8>>) -> TestResult 
 
 #[test]
 fn only_the_table_with_an_old_row_is_rewritten() -> TestResult {
-    // The level of the deletions, and a row that was deleted or overwritten in level 6 or 5.
+    // Each case gives the level that holds the deletions, and a row whose old version is in level 6
+    // or 5.
     for (newest, row) in [(0, 100), (0, 1_050), (4, 150), (4, 1_100), (5, 1_100)] {
         let folder = tempfile::tempdir()?;
         let store = Store::open(folder.path())?;

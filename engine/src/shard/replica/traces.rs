@@ -1,8 +1,8 @@
 //! Traces: the types and times of each customer's signals, stored in their record. This module holds the numbering of
 //! types that a shard's customers share.
 //!
-//! Only apply assigns numbers, in order of first appearance. Code that applies in another order, such as a rebuild from
-//! history, must load the numbers first.
+//! Types are numbered as decisions are applied, in order of first appearance. Code that applies
+//! decisions in another order, such as a rebuild from history, must load the numbers first.
 
 use crate::hashing::HashMap;
 use crate::limits::{TRACE_EVENTS, TRACE_TYPES};
@@ -51,7 +51,8 @@ impl Traces {
         self.since
     }
 
-    /// Adds the signal of a decision to the trace of its customer, if it belongs there.
+    /// Adds a decision's signal to its customer's trace, if the owner marked the decision as
+    /// `traced`.
     pub fn add(&mut self, customer: &mut CustomerState, decision: &Decision, index: u64) {
         let Cause::Signal(signal) = &decision.cause else {
             return;
@@ -71,7 +72,7 @@ impl Traces {
         }
     }
 
-    /// The number of a type that has already been added.
+    /// The number of a signal type, or 0 if it has none.
     pub(crate) fn known_number(&self, name: &str) -> u32 {
         self.numbers.get(name).copied().unwrap_or(0)
     }

@@ -74,7 +74,7 @@ fn ended_key(bytes: &bytes::Bytes) -> Result<RunKey, String> {
     Ok((customer_hash(&ended.workspace, &customer), slot, run))
 }
 
-/// A mark's log position, including its leader.
+/// The log position (term, leader and index) up to which `mark` says that history is complete.
 ///
 /// # Errors
 /// The mark has no position, or belongs to another shard.
