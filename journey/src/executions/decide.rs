@@ -76,8 +76,8 @@ pub enum Input<'a> {
     },
     /// An operator's command.
     Command(&'a Command),
-    /// Takes one waiting signal or timer after a hold ended. If nothing waits, tries the conditions, which also wakes an
-    /// execution after a history import.
+    /// Processes one signal or timer that was queued during a hold. If none is left, re-evaluates the conditions, which
+    /// is also how an execution reacts to imported history.
     Release,
 }
 
@@ -122,7 +122,7 @@ pub enum AttemptResult {
 /// An operator's command.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Command {
-    /// Chosen once by the caller; duplicates are filtered out before they come here.
+    /// The caller's idempotency key. Duplicates are filtered out before they reach the execution.
     pub id: String,
     pub actor: String,
     pub reason: String,
@@ -137,10 +137,10 @@ pub enum CommandKind {
     /// Moves to a stage, running the `leave` and `enter` actions.
     Override {
         to: String,
-        /// Whether the actions of the transition that leads there run too.
+        /// Whether to also run the actions of the transition that leads to that stage.
         run_actions: bool,
     },
-    /// Continue on another version. This needs both versions, so [`migrate`] decides it.
+    /// Moves the execution to another version. This needs both versions, so [`migrate()`] decides it.
     Migrate(Box<Migration>),
     /// Suspends the execution until it is resumed.
     Hold,
@@ -230,13 +230,13 @@ impl CommandKind {
 /// The time and circumstances of a decision.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moment {
-    /// The owner's clock.
+    /// The processing time, by the shard owner's clock.
     pub at: Time,
     /// The input's event time. Defaults to `at`, and is never later than `at`.
     pub occurred: Time,
     /// Whether the journey is held.
     pub gate: Gate,
-    /// The cluster's feature level. Events that need a higher one are not decided.
+    /// The cluster's feature level. Events that need a higher level are never emitted.
     pub level: u32,
     /// Whether the input is imported history, which is decided as of `occurred` and causes no actions.
     pub history: bool,
@@ -280,7 +280,7 @@ impl Moment {
         }
     }
 
-    /// The time that the rules take for the present: the owner's clock, or for history the input's own time.
+    /// The time that the rules treat as now: the processing time or, for imported history, the event time.
     pub fn clock(&self) -> Time {
         if self.history {
             self.occurred.min(self.at)
@@ -388,24 +388,24 @@ pub(crate) struct DecisionBuilder<'a> {
     pub occurred: Time,
     gate: Gate,
     level: u32,
-    /// Set while the past is replayed; `at` is then the time in the past.
+    /// Set while imported history is being processed. `at` is then the historical time.
     replay: Option<Replay>,
-    /// A fact or a variable changed, or a move was made, since conditions were tried.
+    /// Whether conditions need re-evaluating, because a value has changed or the execution has moved.
     unsettled: bool,
     /// The value of a fact or variable changed in this decision.
     changed: bool,
-    /// The signal being decided may have changed the customer record, and the journey asks about it.
+    /// Whether the current signal may have changed customer data that the journey reads.
     customer_new: bool,
     /// Timers that came due during a hold precede this input, so they must keep their due times and fire on release.
     due_stays: bool,
-    /// A timer is firing, so an ending now is not the customer's doing.
+    /// Whether a timer is firing, so that an execution which ends now counts as timed out.
     by_timer: bool,
     /// See [`Moment::waited`].
     waited: bool,
     quiet_exit: Option<Box<departed::QuietExit>>,
     /// Set for an entry and for an operator's move or retry, which go ahead even if the customer has left an audience.
     ignores_departures: bool,
-    /// The trace context that new actions get.
+    /// The trace context to attach to new actions.
     trace: Option<TraceParent>,
 }
 

@@ -54,7 +54,7 @@ pub enum EventKind {
         /// Whether the value differs from the one before.
         changed: bool,
     },
-    /// A value was kept on a transition.
+    /// A transition's `keep` stored a value.
     Kept { name: String, value: Value },
     /// A pattern (`all`, `sequence`, `absent … after`) of the current visit saw one of its signals.
     Seen {
@@ -85,7 +85,8 @@ pub enum EventKind {
         /// The transition's place.
         place: String,
     },
-    /// A timer was removed without firing, because its reminder has no round left for the new date.
+    /// A timer was removed without firing, because the date of its reminder or `at` trigger has changed or been
+    /// cleared.
     TimerCancelled {
         /// The visit that the timer belonged to.
         visit: u32,
@@ -123,7 +124,7 @@ pub enum EventKind {
         attempt: u32,
         outcome: ActionOutcome,
     },
-    /// A signal concerned this execution and moved nothing.
+    /// A signal reached this execution but had no effect.
     Unmatched {
         /// The signal's type.
         kind: String,
@@ -137,7 +138,7 @@ pub enum EventKind {
         /// The goal's stage; `None` below feature level 9.
         stage: Option<String>,
     },
-    /// The customer reached the goal of an assignment in time, which counts for the group that it names.
+    /// The customer reached an experiment's goal in time, which counts as a success for their group.
     Credited {
         /// The split's name.
         split: String,
@@ -161,12 +162,12 @@ pub enum EventKind {
         /// The data needed to render the action again.
         context: Box<Unrendered>,
     },
-    /// A stage deadline passed: the flag is set until the visit ends.
+    /// A stage deadline passed. The execution is overdue until the visit ends.
     Overdue {
         /// The deadline's place.
         place: String,
     },
-    /// `stalled_after` passed: the flag is set until the visit ends.
+    /// `stalled_after` passed. The execution is stalled until the visit ends.
     Stalled,
     /// A problem that needs a person's attention. It causes no move.
     Incident {
@@ -216,7 +217,7 @@ pub enum EventKind {
     },
     /// A signal waits for the hold to end.
     SignalWaits(Box<Signal>),
-    /// The first waiting signal was taken out and decided.
+    /// The oldest queued signal was removed from the queue and processed.
     SignalTaken,
     /// A due timer waits for the hold to end.
     TimerWaits {
@@ -238,16 +239,19 @@ pub enum EventKind {
     },
 }
 
-/// The part of a merged execution's state that no other event can pass on.
+/// The state that an execution inherits in a merge, apart from facts, variables and queued signals, which have their
+/// own events.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Inherited {
     /// The customer key and run under which the other execution began.
     pub from: Origin,
     /// The other execution's assignments, which are added to [`crate::execution::Execution::experiments`].
     pub experiments: Vec<Assigned>,
-    /// Entries that replace those of [`crate::execution::Execution::patterns`]. Each ends the wait at its place.
+    /// Trigger progress that replaces entries of [`crate::execution::Execution::patterns`]. Those triggers' timers are
+    /// cancelled.
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
-    /// The event times of the signals that have just been queued, if any is later than the imported row that causes the merge.
+    /// The true event times of the inherited queued signals. Set only if an imported row causes the merge and predates
+    /// one of them, because `SignalWaits` then caps their times at the row's.
     pub signal_times: Vec<Time>,
 }
 

@@ -230,7 +230,8 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::GoalReached { within, stage } => {
             state.goal = Some(event.occurred);
-            // Only level 9 names the stage, so earlier events still produce the state that they always did.
+            // `stage` is set only from feature level 9. Older events must produce the same state as before, so they
+            // leave this unset.
             state.goal_in_time = stage.is_some().then_some(*within);
         }
         EventKind::Credited {
@@ -365,7 +366,8 @@ fn arm(state: &mut Execution, timer: &Timer) {
 }
 
 fn owe(state: &mut Execution, number: u64, at: Time, action: &Action) {
-    // Only level 8 gives an action a fingerprint, so earlier events still produce the state that they always did.
+    // Actions have a fingerprint only from feature level 8. Older events must produce the same state as before, so they
+    // leave `decided` unset.
     let is_ordered = action.kind.has_endpoint() && action.fingerprint.is_some();
     state.owed.push(Owed {
         number,

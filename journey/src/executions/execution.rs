@@ -48,7 +48,7 @@ pub struct Execution {
     /// The customer key.
     pub customer: Identifier,
     pub instance: Option<String>,
-    /// The run's number at its current customer.
+    /// The run number in the current customer's record, which a merge can change.
     pub run: u32,
     /// The execution's original customer key and run number, if a merge moved it to another customer.
     pub origin: Option<Box<Origin>>,
@@ -61,13 +61,14 @@ pub struct Execution {
     pub ended: Option<Stamp>,
     /// The current (or last) visit.
     pub visit: Visit,
-    /// Facts by path, only those that the journey mentions.
+    /// The facts that the journey mentions, by path, and the internal [notes](crate::notes).
     pub facts: BTreeMap<String, Fact>,
     /// Variables by name.
     pub vars: BTreeMap<String, Value>,
-    /// Values kept on transitions, by name.
+    /// The values stored by transitions' `keep`, by name.
     pub kept: BTreeMap<String, Value>,
-    /// Progress of patterns of the current visit, by the transition's place.
+    /// The signals that each `all`, `sequence` or `absent` trigger has seen in this visit, by the transition's place.
+    /// Also holds markers, such as for timers that have fired.
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
     /// Armed timers, in the order they were armed.
     pub timers: Vec<Timer>,
@@ -78,7 +79,7 @@ pub struct Execution {
     pub failed: Vec<Failed>,
     /// A stage deadline of the current visit has passed.
     pub overdue: bool,
-    /// The current visit lasts longer than `stalled_after`.
+    /// Whether the current visit has lasted longer than `stalled_after`.
     pub stalled: bool,
     /// The latest unresolved incident. It is cleared manually, by an override, or when its cause goes away. For a failed
     /// action, that is when every failed action has been retried successfully or skipped.
@@ -165,13 +166,13 @@ impl Execution {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fact {
     pub value: Value,
-    /// The event time of the signal that set it.
+    /// The event time of the signal that set the value.
     pub occurred: Time,
-    /// The number of the event that set it, which breaks ties between equal event times.
+    /// The number of the event that set the value, which breaks ties between equal event times.
     pub position: u64,
 }
 
-/// One signal that a pattern has seen.
+/// A signal that has counted towards a trigger such as `all`, `sequence` or `absent`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecentSignal {
     /// The index of the signal's type in the pattern.
@@ -206,9 +207,10 @@ pub struct Timer {
     pub kind: TimerKind,
     /// The timer's place in the journey.
     pub place: String,
-    /// When the timer is due, by the owner's clock.
+    /// When the timer is due (processing time).
     pub due: Time,
-    /// 1, 2, 3 … for repeats; the position in `by` for reminders; 1 otherwise.
+    /// The round of a repeat, or the position in a reminder's `by`. Other timers start at 1, and count up when
+    /// restarted.
     pub round: u32,
     /// Whether the timer came due during a hold, and fires on release.
     pub waits: bool,
@@ -233,8 +235,8 @@ pub struct Owed {
     pub before: u32,
     /// When the next attempt is due; `None` means immediately.
     pub next: Option<Time>,
-    /// When an action for an endpoint was decided, which orders changes to one record across executions. `None` for other
-    /// kinds, after a manual retry, and below feature level 8.
+    /// When an action for an endpoint was created. Used to keep updates to one external record in order across
+    /// executions. `None` for other kinds, after a manual retry, and below feature level 8.
     pub decided: Option<Time>,
     /// When a frequency cap first postponed the action.
     pub postponed: Option<Time>,

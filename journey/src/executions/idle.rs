@@ -1,4 +1,5 @@
-//! The state of `idle` triggers. Each has one timer, and one note with the time from which that timer counts.
+//! The state of `idle` triggers. Each has one timer, and a [note](crate::notes) of the last activity, from which that
+//! timer counts.
 
 use crate::compiled::{Compiled, Transition, Trigger};
 use crate::execution::Execution;
@@ -29,7 +30,8 @@ impl Compiled {
     }
 }
 
-/// The time from which the trigger at `place` counts.
+/// When the current period of the `idle` trigger at `place` began: at the last activity, or else the start of the
+/// visit.
 pub(crate) fn since(state: &Execution, place: &str) -> Time {
     state.last_activity(place).unwrap_or(state.visit.began.at)
 }

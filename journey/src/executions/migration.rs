@@ -33,7 +33,8 @@ pub struct Migration {
     pub to: u32,
     /// The new names of stages. Any other stage maps to the stage of the same name.
     pub stages: BTreeMap<String, String>,
-    /// Count pending and new timers from their usual start, with the new durations.
+    /// Whether to reschedule timers as if the execution had always been on the new version. Otherwise pending timers
+    /// keep their due times, and new ones count from now.
     pub recompute: bool,
     /// The percentage of customers to migrate; 0 for all.
     pub share: u32,
@@ -49,7 +50,8 @@ pub struct Versions<'a> {
     pub new: &'a Compiled,
 }
 
-/// The event of a migration. It has every part of the state that refers to a place in the journey.
+/// The event that records a migration. It replaces every part of the state that refers to a position in the journey's
+/// definition.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Migrated {
     /// The previous version.
@@ -66,7 +68,7 @@ pub struct Migrated {
     pub timers: Vec<Timer>,
     /// Replaces [`Execution::patterns`].
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
-    /// The notes of reminders and `all` triggers that are kept. The others are removed.
+    /// The progress that is kept for reminders and for `all` and `idle` triggers. The rest is removed.
     pub notes: Vec<MovedNote>,
     /// Replaces [`Execution::overdue`].
     pub overdue: bool,
@@ -89,7 +91,7 @@ impl Migrated {
     }
 }
 
-/// A note that follows its reminder or trigger to a new place; see [`crate::notes`].
+/// The [progress](crate::notes::Progress) of a reminder or trigger, carried over to its place in the new version.
 #[derive(Clone, Debug, PartialEq)]
 pub struct MovedNote {
     /// The place in the previous version.
@@ -103,7 +105,7 @@ pub struct MovedNote {
 impl Migration {
     /// Whether the migration applies to an execution: it is running on the old version, and its customer is in the share.
     pub fn selects(&self, workspace: &str, execution: &Execution) -> bool {
-        // Use the key that the execution started with, so that a merge does not change the draw.
+        // Use the key that the execution started with, so that a merge cannot move it into or out of the share.
         let origin = execution.origin.as_deref();
         let (key, _) = Origin::or(origin, &execution.customer, execution.run);
         !execution.is_ended()
@@ -161,7 +163,7 @@ impl<'a> Versions<'a> {
     /// The stage in which the executions of `stage` continue.
     ///
     /// # Errors
-    /// There is none, or an execution cannot wait in it.
+    /// The new version has no such stage, or it is an end or a split.
     pub fn target(&self, stage: &str) -> Result<&'a Stage, Refusal> {
         let to = self.migration.to;
         match self.counterpart(stage) {

@@ -41,7 +41,7 @@ fn scheduled(state: &Execution) -> impl Iterator<Item = &Timer> {
     timers.filter(|t| !t.waits && t.replay_at.is_none())
 }
 
-/// The scheduler's next timer: the first one due, or of several the one that was armed first.
+/// The timer that the scheduler fires next. Ties go to the one that was armed first.
 pub fn next_timer(state: &Execution) -> Option<&Timer> {
     scheduled(state).min_by_key(|t| t.due)
 }
@@ -101,14 +101,16 @@ pub(crate) fn predecessors<'a>(
     earlier.filter(move |before| is_behind(before, owed, *place))
 }
 
-/// Whether `owed`, at `place`, comes after `before` in one list of one decision. The actions of a list are consecutive
-/// events, but one that could not be rendered may leave no event, so numbers can be closer together than positions.
+/// Whether `owed`, at `place`, comes after `before` in the same action list and decision. A list's actions have
+/// consecutive event numbers, but one that could not be rendered takes no number. The gap between numbers is therefore
+/// at most the gap between list positions.
 fn is_behind(before: &Owed, owed: &Owed, place: Place<'_>) -> bool {
     // Later actions do not wait for a person to complete a task.
     if before.action.kind.goes_to(Destination::Person) {
         return false;
     }
-    // A cap can postpone a message for days. Later messages on its channel still keep their order: see `Screen`.
+    // Don't wait for a postponed message, which may take days. `Screen` still keeps the messages on its channel in
+    // order.
     if before.postponed.is_some() && before.action.kind.can_be_message() {
         return false;
     }

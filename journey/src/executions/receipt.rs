@@ -1,4 +1,5 @@
-//! Derives a signal's fate in one execution from the events that it caused. The engine adds the log position.
+//! Derives what a signal's receipt says about one execution from the events that it caused. The engine adds the log
+//! position.
 
 use crate::event::{Event, EventKind};
 use crate::execution::Status;

@@ -34,9 +34,9 @@ pub struct Reminder {
 /// The time zone of a reminder.
 #[derive(Debug)]
 pub enum Zone {
-    /// The same for every customer: its name, and its rules.
+    /// One zone for every customer, with its name as written.
     Fixed(String, TimeZone),
-    /// Read from data.
+    /// An expression that gives the zone's name.
     Computed(Box<Expression>),
 }
 
@@ -53,7 +53,7 @@ pub struct Lead {
     pub(crate) at: Option<civil::Time>,
 }
 
-/// The rounds of a reminder for the date that it has now.
+/// When each round of a reminder is due, given its current date.
 #[derive(Debug)]
 pub(crate) struct Schedule {
     pub date: Time,
@@ -71,7 +71,7 @@ impl Schedule {
 
 impl Lead {
     fn due(&self, date: Time, zone: &TimeZone) -> Result<Time, Miss> {
-        // Going through local time would lose the offset of a time that occurs twice in one night.
+        // Avoid converting to local time if possible, because that is ambiguous on the night that the clocks go back.
         let day = if self.calendar.is_zero() && self.at.is_none() {
             date
         } else {
@@ -110,7 +110,8 @@ impl Reminder {
         if text.trim().is_empty() {
             return Err(Miss::Unknown(vec![self.before.source.clone()]));
         }
-        // Only future rounds are armed, so a visit from before an upgrade can use the newest rules.
+        // The newest parsing rules are safe even for a visit from before an upgrade: only future rounds are armed, so
+        // reading the date differently does not fire past ones.
         let date = base.newest_rules().time(&value, &zone);
         let date = date.map_err(|why| Miss::Error(why.explain(&value)))?;
         let mut rounds = Vec::with_capacity(self.leads.len());
@@ -118,7 +119,8 @@ impl Reminder {
             rounds.push((lead.due(date, &zone)?, round));
         }
         rounds.sort_unstable();
-        // A date without a time is read as midnight. A round at a set time on that day keeps the whole day open.
+        // A date without a time is read as midnight. If a round is due later on that day, expire at the end of the day
+        // instead.
         let midnight = |days: i64| {
             let days = jiff::Span::new().days(days);
             wait::calendar(date, days, Some(civil::Time::midnight()), &zone)
@@ -161,7 +163,7 @@ impl Reminder {
         }
     }
 
-    /// Whether a message of this reminder is waiting that a new date would withdraw.
+    /// Whether this reminder has a pending message that a change of date would withdraw.
     pub(crate) fn has_unsent(&self, state: &Execution) -> bool {
         let is_tied =
             |a: &Action| a.kind.can_be_message() && a.options.only_in_stage != Some(false);

@@ -1,7 +1,7 @@
 //! Moves the timestamps that a wrong clock left in the future back to the present.
 //!
-//! Their true times are lost, and the present is the latest that they can have been. A wait that is counted from them
-//! again may therefore end late, but never early. Replicas apply these functions, so their effect must never change.
+//! The true times are unknown, but cannot be later than now. A wait that is recomputed from them may therefore end
+//! late, but never early. Replicas apply these functions, so their effect must never change.
 
 use crate::contact::consent::RESUBSCRIBED_AT;
 use crate::customer::Customer;
@@ -39,10 +39,10 @@ pub(crate) fn execution(state: &mut Execution, now: Time) {
     }
 }
 
-/// Rewinds a record, so that later signals count as newer than what it has.
+/// Caps every timestamp in a customer record at `now`, so that new signals are not ignored as older than its values.
 pub(crate) fn customer(record: &mut Customer, now: Time) {
     let cap = |time: &mut Time| *time = now.min(*time);
-    // Consent goes slightly further back, because it would win a tie with an opt-out.
+    // Put consent just before `now`, because it would win a tie with an opt-out that is also moved to `now`.
     if let Some(consent) = record.attributes.get_mut(RESUBSCRIBED_AT)
         && consent.occurred >= now
         && let Value::Timestamp(time) = &mut consent.value

@@ -8,7 +8,8 @@ use crate::migration::pins;
 use crate::time::Time;
 use crate::wait::Wait;
 
-/// The step recorded when an `absent` trigger's wait on a field runs out. Step 0 means that the signal arrived.
+/// The step recorded when an `absent` trigger whose `within` is computed from data times out. Step 0 means that the
+/// signal arrived.
 pub(crate) const STAYED_AWAY: u32 = 1;
 
 /// Whether one of a stage's triggers has fired, and its transition is waiting only for `when`.
@@ -45,7 +46,7 @@ pub(crate) fn satisfied(
     let has_come = |due: Result<Time, Miss>| {
         due.is_ok_and(|due| due <= scope.now || pins::holds(state, place, due))
     };
-    // Once its timer has fired, a change of time zone does not bring a wait back.
+    // Once a wait's timer has fired, it stays over even if a change of time zone moves its due time into the future.
     let is_over = |wait: &Wait, start: Time| {
         let due = wait.due(start, base, scope);
         (due.is_ok() && wait.follows_zone()) || has_come(due)
@@ -54,7 +55,8 @@ pub(crate) fn satisfied(
         Trigger::Condition => true,
         Trigger::All { kinds, .. } | Trigger::Sequence { kinds, .. } => seen.len() >= kinds.len(),
         Trigger::Any(_) | Trigger::ByHand => false,
-        // The absence can restart, and any period that ended without the signal counts.
+        // Each `after` signal (step 0) can start a new period. The trigger is satisfied if any period ran out without
+        // being cancelled (step 1).
         Trigger::Absent { after: Some(_), .. } => {
             let next = seen.iter().skip(1).map(|s| Some(s.step)).chain([None]);
             seen.iter()
@@ -71,7 +73,7 @@ pub(crate) fn satisfied(
             None => seen.is_empty() && is_over(wait, visit.began.at),
         },
         Trigger::Idle { period, .. } => is_over(period, crate::idle::since(state, place)),
-        // A wait on a field is marked when it fires, but the field may postpone it afterwards.
+        // A wait that is computed from data must have fired, and its date must not have moved into the future since.
         Trigger::After(wait) => {
             let due = wait.due(visit.began.at, base, scope);
             match wait.expression() {

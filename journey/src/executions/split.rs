@@ -19,7 +19,7 @@ pub struct Split {
     pub metrics: Vec<Metric>,
 }
 
-/// An amount, or a number of signals, per customer since their assignment. Only reports evaluate it.
+/// A sum or count of each customer's signals since they were assigned to a group. Only reports evaluate it.
 #[derive(Clone, Debug)]
 pub struct Metric {
     /// The metric's name, which is unique within the split.
@@ -30,7 +30,7 @@ pub struct Metric {
     pub condition: Option<String>,
     /// The source of the expression for a signal's amount. Without it, each signal counts as 1.
     pub sum: Option<String>,
-    /// How long after the assignment signals count, and how the author wrote that.
+    /// How long after the assignment signals count, parsed and as written.
     pub within: Option<(Span, String)>,
     /// Whether a lower mean is the better one, as for refunds.
     pub lower_is_better: bool,
@@ -41,7 +41,6 @@ pub struct Metric {
 pub struct Group {
     /// The group's place, such as `stage/choose/split/0`.
     pub place: String,
-    /// The group's name.
     pub name: String,
     /// The group's share of new customers, in hundredths of a percent.
     pub share: u32,
@@ -76,7 +75,7 @@ impl Split {
         holdout.or_else(|| self.open_groups().next())
     }
 
-    /// The group that a draw falls into.
+    /// The group for a customer's pseudo-random number, which is below [`DRAWS`].
     pub fn group_for(&self, drawn: u32) -> Option<&Group> {
         let mut end = 0;
         self.groups.iter().find(|group| {
@@ -87,7 +86,7 @@ impl Split {
 }
 
 impl Compiled {
-    /// Sets the workspace whose name goes into the journey's draws.
+    /// Sets the workspace, whose name is part of the hash that assigns customers to groups.
     #[must_use]
     pub fn in_workspace(mut self, workspace: &str) -> Compiled {
         workspace.clone_into(&mut self.workspace);
@@ -108,24 +107,23 @@ impl Compiled {
         metrics.flat_map(|metric| &metric.on)
     }
 
-    /// The split with this name.
     pub fn split(&self, name: &str) -> Option<&Split> {
         self.splits().find(|split| split.name == name)
     }
 }
 
-/// One pass through a split.
+/// The group that a customer was given on one pass through a split.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Assigned {
     /// The split's name.
     pub split: String,
     /// The customer's group.
     pub group: String,
-    /// The journey's version, which determines the period of the experiment.
+    /// The journey version that assigned the group, which determines the reporting period.
     pub version: u32,
     /// Whether this run counts in the experiment. Only a customer's first pass does, not counting imported history.
     pub counted: bool,
-    /// What counts as a success. `None` below feature level 9, where the run's own goal does.
+    /// What counts as a success. `None` below feature level 9, where the run's own goal is used instead.
     pub target: Option<Target>,
     /// Whether this assignment's success has been counted.
     pub credited: bool,
@@ -134,8 +132,8 @@ pub struct Assigned {
 /// The outcome that counts as a success in a journey without a goal.
 pub const CONVERTED: &str = "converted";
 
-/// The earliest event time that counts towards an experiment's goal and metrics, for a signal that arrives after the split.
-/// Many senders round their times down to the second.
+/// The earliest event time that counts towards an experiment's goal and metrics. The split's time is rounded down to
+/// the second, because many senders do the same, and a signal just after the split would otherwise seem to precede it.
 pub fn counts_from(split: Time) -> Time {
     Time(split.0 - split.0.rem_euclid(1_000_000))
 }
@@ -168,7 +166,7 @@ impl Assigned {
 }
 
 impl Target {
-    /// Whether reaching this stage, or converting if there is none, at this event time meets the goal.
+    /// Whether reaching `stage` at this event time meets the goal. `None` stands for a conversion.
     pub(crate) fn is_met_by(&self, stage: Option<&str>, occurred: Time) -> bool {
         self.stage.as_deref() == stage && self.until.is_none_or(|until| occurred <= until)
     }
@@ -235,7 +233,7 @@ impl Customer {
     /// Takes the assignments of a customer who is merged into this one. If both have passed the same split, the earlier assignment is kept.
     pub(crate) fn absorb_assignments(&mut self, other: &Customer) {
         for (key, theirs) in &other.assignments {
-            // The other record's own merges were counted when they happened.
+            // Don't add the other record's `merges_across`: those merges were counted when they happened.
             let merged = match self.assignments.get(key) {
                 None => Assignment {
                     merges_across: 0,

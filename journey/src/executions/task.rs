@@ -53,7 +53,7 @@ pub(crate) fn comparable(text: &str) -> String {
     text.trim().to_lowercase()
 }
 
-/// A task's keys, as they were rendered when it was opened.
+/// A task's fields, as they were rendered when it was opened.
 #[derive(Debug)]
 pub struct Task<'a> {
     action: &'a Action,
@@ -102,7 +102,8 @@ impl<'a> Task<'a> {
         let opened = Time::parse(&self.keys.get("opened")?.to_text()).ok()?;
         let execution = execution.as_seen_by(self.action);
         let Place { stage, part, .. } = Place::parse(&self.action.place);
-        // These lists run during a visit, so their task was left behind even if the visit took no time.
+        // For `enter`, `repeat` and `remind` tasks, compare stages as well as times, because the customer may have
+        // moved on in the same instant that the task was opened.
         let of_another_stage = matches!(part, Part::Enter | Part::Repeat(_) | Part::Remind(_))
             && stage != Some(&execution.visit.stage);
         let left = of_another_stage || opened < execution.visit.began.at;

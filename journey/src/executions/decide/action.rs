@@ -54,7 +54,8 @@ impl DecisionBuilder<'_> {
             }
             AttemptResult::Done { detail } => (ActionOutcome::Done { detail }, "done"),
             AttemptResult::Completed { detail, result } => {
-                // An email's result describes its delivery, and is only for the message record.
+                // An email's result describes its delivery. It goes in the message record, and is not exposed to the
+                // journey.
                 given = (!owed.action.kind.goes_to(Destination::Relay)).then_some(result);
                 (ActionOutcome::Done { detail }, "done")
             }

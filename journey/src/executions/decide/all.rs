@@ -9,7 +9,7 @@ use crate::event::EventKind;
 use crate::notes::Progress;
 use crate::signal::Signal;
 
-/// A set of entries, one bit each. A trigger has at most [`crate::compile::MAX_LISTED`].
+/// A bit set of the entries in an `all` list, which has at most [`crate::compile::MAX_LISTED`].
 type Entries = u64;
 
 fn bit(entry: usize) -> Entries {
@@ -34,7 +34,8 @@ impl DecisionBuilder<'_> {
         Ok(fitting)
     }
 
-    /// Returns the entry that a signal matching `fitting` newly satisfies, and an event that records the matches if the trigger repeats a type.
+    /// Returns the entry that a signal newly satisfies, given the entries that it fits. If the trigger lists a type
+    /// twice, also returns an event that records what each signal fits, so that they can be reassigned later.
     pub(super) fn satisfy_entry(
         &self,
         transition: &Transition,
@@ -46,13 +47,15 @@ impl DecisionBuilder<'_> {
         let mut signals: Vec<Entries> = seen.map(|s| bit(s.step as usize)).collect();
         let satisfied = signals.iter().fold(0, |all, one| all | one);
         if let Some(Progress::Matched(noted)) = self.state.progress(&transition.place) {
-            // A note from an earlier visit is ignored, because the first signal of this visit replaces it.
+            // Matches left from an earlier visit do no harm: `signals` is empty until this visit's first match, which
+            // overwrites them.
             for (signal, noted) in signals.iter_mut().zip(noted) {
                 *signal = noted;
             }
         }
         signals.push(fitting);
-        // Entries with a condition go first, so that `why` asks for the signal that is easiest to provide.
+        // Fill the entries that have a condition first, so that `why` lists the least restrictive ones as still
+        // missing.
         let mut order: Vec<usize> = (0..kinds.len()).collect();
         order.sort_by_key(|entry| transition.trigger.filter(*entry).is_none());
         let entry = newly_satisfied(&signals, satisfied, &order);
@@ -63,7 +66,7 @@ impl DecisionBuilder<'_> {
     }
 }
 
-/// The entry that the last signal adds to those that the signals before it have `satisfied`.
+/// The entry that the last of `signals` satisfies, in addition to those already `satisfied`.
 fn newly_satisfied(signals: &[Entries], satisfied: Entries, order: &[usize]) -> Option<usize> {
     let mut matching = Matching {
         signals,

@@ -141,7 +141,7 @@ impl DecisionBuilder<'_> {
 /// Checks the name of an outcome that is given when stopping an execution.
 ///
 /// # Errors
-/// It is not a valid name.
+/// `outcome` is not a valid name.
 pub fn check_outcome(outcome: &str) -> Result<(), Refusal> {
     if is_slug(outcome) {
         return Ok(());

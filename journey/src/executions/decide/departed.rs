@@ -1,4 +1,5 @@
-//! Takes the `leaves` exit of a customer who has [left an audience quietly](crate::audience::Departure), without any actions.
+//! Applies `exit: leaves`, without running any actions, when a customer has [left an audience without a
+//! notice](crate::audience::Departure).
 
 use super::DecisionBuilder;
 use crate::audience::{Departure, DepartureKind};
@@ -6,7 +7,8 @@ use crate::event::EventKind;
 use crate::execution::{Execution, Status};
 use crate::split::CONVERTED;
 
-/// The point in a decision at which the execution exits. The rules run on, but their later events are dropped.
+/// A snapshot of the decision at the point where the execution must exit. Evaluation continues, but is rolled back to
+/// here at the end.
 pub(super) struct QuietExit {
     state: Execution,
     events: usize,
@@ -15,7 +17,7 @@ pub(super) struct QuietExit {
 }
 
 impl DecisionBuilder<'_> {
-    /// Marks the exit if the next event would be a move or an action.
+    /// Takes a [`QuietExit`] snapshot if the execution is about to move or act, but its customer has left the audience.
     pub(super) fn check_departures(&mut self, next: &EventKind) {
         let acts = matches!(
             next,
@@ -27,7 +29,7 @@ impl DecisionBuilder<'_> {
         if acts && self.quiet_exit.is_none() {
             self.quiet_exit = self.find_exit(|departure| match departure.kind {
                 DepartureKind::Settling => false,
-                // A signal that was already waiting for a hold to end comes first.
+                // A signal that was queued during a hold, before the customer left, still takes effect.
                 DepartureKind::Settled => {
                     self.occurred > departure.at
                         || !self.events.iter().any(|e| e.what == EventKind::SignalTaken)
@@ -37,7 +39,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Ends the execution at the marked point, or now if a departure has settled.
+    /// Rolls back to the [`QuietExit`] snapshot and ends the execution. Without a snapshot, ends it only if a
+    /// departure's `settle` period has passed.
     pub(super) fn exit_if_departed(&mut self) {
         let marked = self.quiet_exit.take();
         let is_due = |d: &Departure| d.kind == DepartureKind::Settled && !self.must_wait();
@@ -45,7 +48,7 @@ impl DecisionBuilder<'_> {
             return;
         };
         self.events.truncate(exit.events);
-        // An edit of the audience is not the customer's doing, so the run lapses and does not convert.
+        // If an edit to the audience removed the customer, the run counts as timed out, and never as a conversion.
         (self.state, self.by_timer) = (exit.state, exit.is_redefined);
         let outcome = exit
             .outcome

@@ -1,4 +1,4 @@
-//! Rule 2: sets facts and variables from a signal.
+//! Sets facts and variables from a signal.
 
 use super::DecisionBuilder;
 use crate::compiled::{Variable, VariableKind};
@@ -38,7 +38,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Adopts the facts within `lookback`, unless the entry signal has a newer value.
+    /// Sets the facts that arrived within `lookback` before the entry, unless the entry signal has a newer value.
     pub(super) fn take_early(&mut self, signal: &Signal) {
         let (compiled, customer) = (self.compiled, self.customer);
         let instance = self.state.instance.clone();
@@ -64,7 +64,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Recomputes the variables that read the customer but not the signal, since the record can change without one.
+    /// Recomputes the variables that read `customer` but not `signal`, since the customer can change without this
+    /// execution receiving a signal.
     pub(super) fn take_customer(&mut self) {
         let compiled = self.compiled;
         for variable in &compiled.variables {
@@ -103,7 +104,8 @@ impl DecisionBuilder<'_> {
 
     pub(super) fn take_variable(&mut self, variable: &Variable, signal: Option<&Signal>) {
         let Some(from) = &variable.from else { return };
-        // A value copied from a signal is ordered by event time. Accumulators, which read variables, take every signal.
+        // A late signal must not overwrite a value copied from a newer one. Accumulators, which read `vars`, are exempt
+        // because they must count every signal.
         let follows = signal.is_some() && from.uses("signal") && !from.uses("vars");
         if follows && Some(self.occurred) < self.state.value_since(&variable.name) {
             return;
@@ -149,7 +151,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Records this decision's event time as that of the variable's value.
+    /// Records the event time of a variable's value, so that an older signal cannot overwrite it.
     fn note_since(&mut self, variable: &Variable) {
         let key = self.compiled.instance_key.as_ref();
         // A variable that copies the instance key never changes, so it needs no event time.

@@ -8,7 +8,7 @@ use crate::execution::{Failed, Owed};
 use crate::limits;
 use crate::value::Value;
 
-/// The actor of the retries and skips that the rules make themselves.
+/// The actor recorded for automatic retries and skips.
 pub(super) const SYSTEM: &str = "sojourn";
 
 impl DecisionBuilder<'_> {

@@ -10,7 +10,7 @@ use crate::split::{Target, counts_from};
 use crate::time::Time;
 
 impl DecisionBuilder<'_> {
-    /// Records what arriving in the current stage achieves. Goals are for reports, so they go by event time.
+    /// Records the goals reached by arriving in the current stage. Like all reporting, this uses event time.
     pub(super) fn reach_goals(&mut self, signal: Option<&Signal>) {
         let Some(here) = self.stage() else { return };
         let compiled = self.compiled;
@@ -21,7 +21,8 @@ impl DecisionBuilder<'_> {
             let within = goal.within.as_ref().is_none_or(|wait| {
                 let from = self.state.started.occurred;
                 let due = wait.due(from, &compiled.base, &self.scope(signal));
-                // As in an experiment, a window whose end is unknown has not closed.
+                // If the end of the window cannot be computed, the goal counts as reached in time, as it does in
+                // experiments.
                 due.map_or(self.has(Feature::GoalTiming), |due| self.occurred <= due)
             });
             let stage = (self.has(Feature::ExperimentGoals)).then(|| here.name.clone());
@@ -30,7 +31,7 @@ impl DecisionBuilder<'_> {
         self.credit_reaching(Some(&here.name));
     }
 
-    /// Credits the assignments whose goal is this stage or, without one, a conversion.
+    /// Counts a success in each experiment whose goal is `stage`, or a conversion if `stage` is `None`.
     pub(super) fn credit_reaching(&mut self, stage: Option<&str>) {
         let (occurred, has_start) = (self.occurred, self.has(Feature::Corrections));
         self.credit(|target| {
@@ -39,7 +40,8 @@ impl DecisionBuilder<'_> {
         });
     }
 
-    /// Credits the assignments whose goal another of the customer's runs reached after the split.
+    /// After a merge, counts a success in each experiment whose goal another of the customer's runs has reached since
+    /// the split.
     pub(super) fn credit_milestones(&mut self, milestones: &[Milestone]) {
         self.credit(|target| {
             let mut later = milestones.iter().filter(|m| m.occurred >= target.from);
@@ -63,7 +65,7 @@ impl DecisionBuilder<'_> {
         Target {
             stage: goal.map(|goal| version.stages[goal.stage].name.clone()),
             from,
-            // A window whose length is not known yet must not turn a success into a failure.
+            // If the end of the window cannot be computed, leave it open rather than miss a success.
             until: due.and_then(Result::ok),
         }
     }

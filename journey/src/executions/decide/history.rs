@@ -1,4 +1,4 @@
-//! Imported history. The clock is set back to the signal's own time, and every action is skipped.
+//! Processes imported history. The clock is set back to the signal's event time, and every action is skipped.
 //!
 //! A timer that history arms with a due time in the past is a *replay timer* ([`Timer::replay_at`]). The scheduler leaves
 //! it alone. The caller fires it with [`super::Moment::replay`], before the customer's next signal or after their last one.
@@ -17,19 +17,20 @@ use crate::signal::Signal;
 use crate::time::Time;
 use crate::value::Value;
 
-/// The state of a decision that replays the past.
+/// The state of a decision that processes imported history.
 #[derive(Clone, Copy)]
 pub(super) struct Replay {
-    /// The owner's clock. Timers due by then belong to the past.
+    /// The real current time. New timers that are due by then become replay timers.
     pub now: Time,
-    /// The time up to which no further signal arrives.
+    /// How far the import has got: no more signals will arrive from before this time.
     pub until: Time,
-    /// Whether a hold is being released. No import follows a release, so it also fires the replay timers that it arms.
+    /// Whether the input was queued during a hold. The import may be over by now, so new replay timers are queued for
+    /// the release to fire.
     pub releasing: bool,
 }
 
 impl DecisionBuilder<'_> {
-    /// Decides from here on as if it were `time`, but no earlier than the start of the current visit.
+    /// Sets the decision's clock to `time`, but no earlier than the start of the current visit.
     pub(super) fn rewind(&mut self, time: Time, replay: Replay) {
         self.replay = Some(replay);
         self.occurred = time;
@@ -48,7 +49,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Fires a replay timer at its own time.
+    /// Fires a replay timer as of its historical due time.
     pub(super) fn replay_timer(&mut self, timer: &Timer, replay: Replay) {
         let began = self.state.visit.began.at;
         if self.state.visit.number < limits::HISTORY_VISITS {
@@ -57,7 +58,7 @@ impl DecisionBuilder<'_> {
             self.count_after(timer, replay.until);
             return;
         }
-        // Probably a loop of timers: skip ahead, as after a long outage.
+        // So many visits suggest a loop of timers. Skip ahead to `replay.until`, as after a long outage.
         self.rewind(replay.until.max(began), replay);
         let message = format!(
             "the history import reached {} visits, so it skipped the rest of the overdue timers; check the stage",
@@ -67,7 +68,7 @@ impl DecisionBuilder<'_> {
         if timer.due > began {
             self.fire(timer);
         } else {
-            // The loop takes no time, so skipping ahead would never end it.
+            // The timer has no delay, so firing it could loop forever. Remove it without taking its transition.
             self.emit(EventKind::TimerFired {
                 visit: timer.visit,
                 place: timer.place.clone(),
@@ -121,7 +122,8 @@ impl DecisionBuilder<'_> {
         let mut results = 0;
         while let Some(owed) = self.state.owed.iter().find(|o| o.number >= first) {
             let (action, reason) = (owed.number, HISTORY_IMPORT.to_owned());
-            // The limit ends a journey that repeats an awaited action until it succeeds.
+            // Stop reacting to results at the limit, or a journey that repeats an action until it succeeds would loop
+            // forever.
             if owed.action.awaited.is_none() || results >= limits::MOVES_IN_A_ROW {
                 self.emit(EventKind::Settled {
                     action,
@@ -132,7 +134,8 @@ impl DecisionBuilder<'_> {
             }
             results += 1;
             self.action_result(action, 1, AttemptResult::Skipped { reason });
-            // Move now. If the move waited behind held signals, a live signal among them would make it and run its actions.
+            // Move now, even if signals are queued. Otherwise a queued live signal would trigger the move, and its
+            // actions would really be sent.
             if self.unsettled && !self.state.is_ended() {
                 self.settle(None);
             }

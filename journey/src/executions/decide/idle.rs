@@ -1,9 +1,10 @@
 //! Restarts `idle` triggers. A trigger fires only if the customer's last activity is a whole period old, and otherwise
 //! waits from that time.
 //!
-//! The time is in the customer's [`Activity`]. If that cannot apply all of a trigger's tests, the execution applies them to
-//! the signals that it receives, and those that it has missed count as activity. A late message does less harm than one that
-//! tells an active customer that they have gone quiet.
+//! The time of the last activity comes from the customer's [`Activity`] summary, which cannot apply a `where` or
+//! instance key that reads more than the signal. In that case the execution tests the signals that it receives, and
+//! assumes that any it missed were activity. A late message does less harm than telling an active customer that they
+//! have gone quiet.
 
 use super::DecisionBuilder;
 use crate::activity::{Activity, LastActive};
@@ -45,7 +46,8 @@ impl<'a> DecisionBuilder<'a> {
         if time < idle::since(&self.state, &way.place) {
             return;
         }
-        // A `where` that fails raises an incident. The signal counts, because the customer may well have been active.
+        // A `where` that cannot be evaluated raises an incident. The signal still counts, because the customer may well
+        // have been active.
         let tests = [way.where_.as_ref(), None];
         if self.holds(&way.place, Some(signal), tests).unwrap_or(true) {
             self.restart(way, time);
@@ -75,20 +77,21 @@ impl<'a> DecisionBuilder<'a> {
         (self.customer.activity).last_active(self.compiled, way, instance)
     }
 
-    /// Restarts a trigger from `time`, and returns whether it did. An imported period that was over by then stays over, or
-    /// one page view today would send a reminder for each of last year's carts.
+    /// Restarts a trigger from `time`, and returns whether it did. An idle period in imported history that had already
+    /// run out is not restarted, or one page view today would schedule a reminder for each of last year's carts.
     fn count(&mut self, way: &Transition, time: Option<Time>) -> bool {
         let was_over = overdue_since(&self.state, way).is_some_and(|due| Some(due) <= time);
         !was_over && self.restart_if_later(way, time)
     }
 
-    /// Makes a trigger wait from the customer's last activity. Returns whether that has restarted it.
+    /// Restarts an `idle` trigger if the customer has been active since its period began. Returns whether it did.
     pub(super) fn wait_from_activity(&mut self, way: &Transition) -> bool {
         self.count(way, self.last_active(way).certain)
             || self.restart_if_later(way, self.active_until(way))
     }
 
-    /// The last signal before the customer's first quiet period, for a timer that history is replaying.
+    /// For a timer that imported history left overdue, the time of the last signal before the customer was first idle
+    /// for a whole period.
     fn active_until(&self, way: &Transition) -> Option<Time> {
         let (mut due, mut latest) = (overdue_since(&self.state, way)?, None);
         let (_, period) = way.idle()?;
@@ -104,8 +107,9 @@ impl<'a> DecisionBuilder<'a> {
         latest
     }
 
-    /// Starts a new period at the first activity after a replayed timer, if its `when` has kept the execution in the stage.
-    /// The import must have reached that time: until then a row may satisfy `when`, so the timer fires again after each.
+    /// Restarts a replayed `idle` timer whose `when` was false, from the customer's next activity. If the import
+    /// (`until`) has not reached that activity, a row in between may still make `when` true, so the timer is instead
+    /// armed to fire again after the next row.
     pub(super) fn count_after(&mut self, timer: &Timer, until: Time) {
         let stays = !self.state.is_ended() && self.state.visit.number == timer.visit;
         let has_fired = self.state.timers.iter().all(|t| t.place != timer.place);
@@ -130,8 +134,9 @@ impl<'a> DecisionBuilder<'a> {
         }
     }
 
-    /// Counts signals that this visit has not received: it began in the past, or they went to a customer who has been merged
-    /// with its own. `rivals` are that customer's runs of the same instance, with their versions.
+    /// Restarts `idle` triggers for activity that this visit never received, because the visit was imported or the
+    /// signals went to the other customer of a merge. `rivals` are that customer's runs of the same instance, with
+    /// their versions.
     pub(super) fn count_missed(
         &mut self,
         missed: &Activity,
@@ -158,7 +163,8 @@ impl<'a> DecisionBuilder<'a> {
         }
     }
 
-    /// Counts a signal that is about to arrive, for the triggers that could fire before it has been checked.
+    /// Counts the signal that causes a merge as activity in advance. It is processed just after the merge, by which
+    /// time an `idle` trigger that is already due could have fired.
     pub(super) fn count_imminent(&mut self, kind: &str) {
         for way in self.idle_transitions() {
             let mut timers = self.state.timers.iter();

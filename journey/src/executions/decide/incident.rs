@@ -22,7 +22,8 @@ enum Cause<'a> {
     Loss,
     /// The named variable could not be set. Ends when it gets a value.
     Variable(&'a str),
-    /// An expression could not be evaluated; holds the message after its opening backtick. Ends when it can be.
+    /// An expression could not be evaluated. Ends when it evaluates successfully. Holds the incident's message from the
+    /// expression's source onwards.
     Expression(&'a str),
     /// Ends only when the visit or the execution ends, which also clears `Variable` and `Expression` incidents.
     Other,
@@ -94,8 +95,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// After a migration, clears an incident about an expression or variable of the old version. It returns if the new
-    /// version has the same problem.
+    /// After a migration, clears an incident about an expression or variable of the old version. The incident is raised
+    /// again if the new version has the same problem.
     pub(super) fn clear_superseded(&mut self) {
         let variables = &self.compiled.variables;
         let about = |incident: &&Incident| match Cause::of(incident) {

@@ -29,16 +29,16 @@ pub(crate) struct Predecessor<'a> {
     pub is_rival: bool,
 }
 
-/// What a merge means for one execution.
+/// The context for applying a merge to one execution.
 pub(crate) struct Merging<'a> {
     pub catalog: &'a dyn Catalog,
     pub compiled: &'a Compiled,
     pub customer: &'a Customer,
     /// The goals that the customer's runs of this journey and instance have reached.
     pub milestones: &'a [Milestone],
-    /// The activity of the customer to whom the execution did not belong.
+    /// The other customer's activity, whose signals this execution has not received.
     pub other_side: &'a Activity,
-    /// The type of the signal that causes the merge, and is decided after it.
+    /// The type of the signal that causes the merge, if any. That signal is processed after the merge.
     pub cause: Option<&'a str>,
     pub moment: Moment,
 }
@@ -121,8 +121,8 @@ impl DecisionBuilder<'_> {
                 patterns = self.inherit_progress(state, version);
             }
         }
-        // From a run that was not a rival, inherit only the queued signals that occurred after this run began. Older signals
-        // concern an earlier purchase.
+        // A run that is not a rival concerns something already finished, such as an earlier purchase. Inherit only
+        // those of its queued signals that occurred after this run began.
         let earliest = (!other.is_rival).then_some(self.state.started.occurred);
         let mut signal_times = Vec::new();
         for signal in state.waiting.iter().filter(|s| s.time >= earliest) {
@@ -156,12 +156,14 @@ impl DecisionBuilder<'_> {
         self.emit(EventKind::Inherited(Box::new(inherited)));
     }
 
-    /// Whether an imported row from before this run's start merges it with an even older run. Such history must not affect this run.
+    /// Whether `other` and the imported row that causes the merge both predate this run. Such old history must not
+    /// affect this run.
     fn is_of_the_past(&self, other: &Execution) -> bool {
         self.is_before_start() && other.started.occurred <= self.occurred
     }
 
-    /// Gives an assignment from below feature level 9 the goal that it had in its own run.
+    /// Fills in the goal of an inherited assignment from its original `run`, because goals were not stored below
+    /// feature level 9.
     fn with_target(&self, assigned: &Assigned, run: &Execution, catalog: &dyn Catalog) -> Assigned {
         let mut assigned = assigned.clone();
         if assigned.target.is_none() {
@@ -173,14 +175,14 @@ impl DecisionBuilder<'_> {
         assigned
     }
 
-    /// Takes the facts and variables that are newer by event time.
+    /// Copies the facts and variables of `other` that are newer by event time.
     fn inherit_values(&mut self, other: &Execution) {
         let compiled = self.compiled;
         let earliest = self
             .is_of_the_past(other)
             .then_some(self.state.started.occurred);
         for path in compiled.facts.paths.iter().map(ToString::to_string) {
-            // The results of actions belong to the run that asked for them.
+            // Action results are not inherited, because they belong to the run that performed the action.
             let Some(fact) = other
                 .facts
                 .get(&path)

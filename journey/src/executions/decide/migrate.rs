@@ -1,4 +1,5 @@
-//! Decides the migration of one execution. The decision is made with the new version; the old one only explains the state.
+//! Decides the migration of one execution. The new version's rules apply, and the old version is used only to interpret
+//! the existing state.
 
 mod actions;
 mod notes;
@@ -121,7 +122,8 @@ impl DecisionBuilder<'_> {
         for (place, message) in transfer.errors {
             self.incident(place, message);
         }
-        // A reminder's timer must be at one of its rounds, so it always follows the new definition.
+        // Reminders are always rescheduled, because a timer sends nothing unless its time matches a round of the new
+        // definition.
         self.arm_reminders();
         let mut changes = timer_changes(before, &self.state, &transfer.places);
         changes.extend(transfer.unscheduled.into_iter().map(|place| TimerChange {

@@ -136,8 +136,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Re-evaluates the execution without a signal, as after a hold: first exit rules, then automatic transitions (rule 5),
-    /// then timers.
+    /// Re-evaluates the execution without a signal, as after a hold: first exit rules, then automatic transitions, then
+    /// timers.
     pub(super) fn go_on(&mut self) {
         if self.is_still() || self.state.has_waiting() {
             return;
@@ -145,7 +145,7 @@ impl DecisionBuilder<'_> {
         self.try_conditions();
     }
 
-    /// Like [`DecisionBuilder::go_on`], but also while signals or timers are waiting for their turn.
+    /// Like [`DecisionBuilder::go_on`], but runs even while signals or timers are queued.
     pub(super) fn try_conditions(&mut self) {
         self.take_wake();
         self.take_customer();
@@ -159,15 +159,16 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Tries the conditions again if rearming has cancelled a wait that `otherwise` was giving way to.
+    /// Re-evaluates the conditions if rescheduling has cancelled a timer that was holding back an `otherwise`
+    /// transition.
     pub(super) fn settle_if_unsettled(&mut self) {
         if self.unsettled && self.compiled.features.contains(&Feature::Otherwise) {
             self.settle(None);
         }
     }
 
-    /// Rule 5: takes automatic transitions until none applies. If `signal` made the condition of a completed pattern true,
-    /// that transition's values and actions can read it.
+    /// Takes automatic transitions until none applies. If `signal` made the condition of a completed `all` or
+    /// `sequence` true, that transition's `keep` values and actions can read it.
     pub(crate) fn settle(&mut self, signal: Option<&Signal>) {
         let mut moves = 0;
         self.unsettled = false;
@@ -183,7 +184,7 @@ impl DecisionBuilder<'_> {
                         Trigger::All { .. } | Trigger::Sequence { .. }
                     );
                     self.take(transition, cause, signal.filter(|_| pattern));
-                    // A transition that stays is taken once per visit, so it cannot loop.
+                    // A transition without `to` is taken once per visit, so it cannot loop.
                     if transition.to.is_some() {
                         moves += 1;
                     }
@@ -232,7 +233,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Arms the journey's own timers.
+    /// Arms the timers of the journey's deadlines.
     pub(crate) fn arm_journey(&mut self, signal: Option<&Signal>) {
         let compiled = self.compiled;
         let from = self.state.started.at;
@@ -400,7 +401,8 @@ impl DecisionBuilder<'_> {
                         }
                     }
                     Trigger::After(wait) => self.rearm_wait(visit, TimerKind::Delay, place, wait),
-                    // An absence is settled only once, by its signal or its timer. An absence with `after` is armed when that signal arrives.
+                    // Don't restart an `absent` wait that its signal or timer has ended. With `after`, only that signal
+                    // starts the wait.
                     Trigger::Absent { after, within, .. } => {
                         let settled = after.is_some() || self.state.patterns.contains_key(place);
                         if self.armed(place) || !settled {
@@ -450,7 +452,7 @@ impl DecisionBuilder<'_> {
     }
 
     fn rearm_wait(&mut self, visit: u32, kind: TimerKind, place: &str, wait: &Wait) {
-        // Only a wait on a field can change.
+        // Only a wait that is computed from data can change.
         if wait.expression().is_none() {
             return;
         }
@@ -484,8 +486,8 @@ impl DecisionBuilder<'_> {
                 timer.due != due && !(timer.waits && self.due_stays),
                 timer.round.saturating_add(1),
             ),
-            // A past time must fire only once, so a fired timer is marked until the visit ends. Journey-level timers have no
-            // such mark, and are never re-armed in the past.
+            // No timer is armed. Arm one in the past only if it has not fired in this visit, which `patterns` records.
+            // Journey deadlines have no such record, so they are never re-armed in the past.
             None => (
                 due > self.at || (visit != 0 && !self.state.patterns.contains_key(place)),
                 1,
@@ -506,7 +508,8 @@ impl<'a> DecisionBuilder<'a> {
             .is_some_and(|stage| awaits_condition(stage, &self.state, base, &scope))
     }
 
-    /// The current stage's first transition whose condition is true, and whose trigger is absent or already satisfied.
+    /// The current stage's first transition whose condition is true, and which has no trigger or one that has already
+    /// fired.
     fn open_condition(&mut self) -> Result<Option<&'a Transition>, EvaluationFailed> {
         let compiled = self.compiled;
         let Some(number) = compiled.by_name.get(&self.state.visit.stage) else {

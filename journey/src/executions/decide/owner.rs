@@ -1,4 +1,4 @@
-//! Keeps an execution's owner informed: runs `on_move`, and assigns their tasks.
+//! Runs `on_move` actions, and assigns tasks to the person whom the journey names as `owner`.
 
 use super::DecisionBuilder;
 use super::unrendered::by_system;
@@ -11,7 +11,7 @@ use crate::notes;
 use crate::outline::assignee;
 use crate::signal::Signal;
 
-/// Whether an action of `on_move` may say which move it is about, itself or through a stored template.
+/// Whether an `on_move` action may describe the latest move, because it reads `execution` or uses a stored template.
 pub(super) fn describes_move(action: &Action) -> bool {
     let has_template = action.kind.goes_to(Destination::Relay)
         && matches!(&action.body, Body::Map(keys) if keys.contains_key("template"));

@@ -9,7 +9,7 @@ use crate::execution::{Execution, Timer, TimerKind};
 use crate::owed::{first_overdue, next_replay, owes_release};
 use crate::time::Time;
 
-/// The state that an execution would reach if everything that waits in it were released at `now`.
+/// The state that an execution would reach if all its queued signals and timers were processed at `now`.
 pub fn after_backlog(
     compiled: &Compiled,
     state: &Execution,
@@ -28,7 +28,7 @@ pub fn after_backlog(
 }
 
 impl DecisionBuilder<'_> {
-    /// Takes the first waiting signal or timer. Once nothing waits, conditions are tried.
+    /// Processes the first queued signal or timer. Once the queue is empty, re-evaluates the conditions.
     pub(super) fn release(&mut self) {
         if self.is_still() {
             return;
@@ -44,14 +44,15 @@ impl DecisionBuilder<'_> {
             until,
             releasing: true,
         };
-        // If nothing waits, replay timers belong to an import that is still running.
+        // If nothing is queued, leave any replay timers alone: the import that armed them is still running and will
+        // fire them.
         let overdue = next_replay(&self.state, until, |_| self.state.has_waiting());
         if let Some(overdue) = overdue.cloned() {
             self.replay_timer(&overdue, replay);
         } else if let Some(timer) = timer {
             self.fire(&timer);
         } else if let Some(signal) = signal {
-            // The signal is decided now, but keeps its own time.
+            // The signal is processed now, but keeps its event time.
             self.occurred = Moment::of(&signal, now).occurred;
             if signal.history {
                 self.rewind(self.occurred, replay);

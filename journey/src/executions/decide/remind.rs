@@ -11,7 +11,7 @@ use crate::reminder::{Reminder, Schedule};
 use crate::time::Time;
 
 impl DecisionBuilder<'_> {
-    /// Points every reminder of the stage at its next round.
+    /// Schedules the next round of every reminder in the current stage.
     pub(super) fn arm_reminders(&mut self) {
         for reminder in self.stage().map_or(&[][..], |stage| &stage.reminders) {
             let schedule = self.schedule(reminder);
@@ -22,7 +22,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// The round to send at once, if moving the date withdraws a message that was still waiting.
+    /// When a change of date withdraws a pending reminder, the round to send in its place: the latest that is already
+    /// due for the new date.
     fn replacement(&self, reminder: &Reminder, schedule: &Schedule) -> Option<(Time, u32)> {
         let is_withdrawn = self.replay.is_none()
             && self.at < schedule.expires
@@ -32,7 +33,7 @@ impl DecisionBuilder<'_> {
         due.copied().filter(|_| is_withdrawn)
     }
 
-    /// Arms the latest round that is past, unless it has been sent.
+    /// Schedules the latest overdue round to fire at once, unless it has been sent or the date has passed.
     pub(super) fn catch_up(&mut self, reminder: &Reminder, schedule: &Schedule) {
         let sent = reminder.sent(&self.state, schedule.date);
         let due = schedule.rounds.iter().rfind(|(due, _)| *due <= self.at);
@@ -110,7 +111,7 @@ impl DecisionBuilder<'_> {
         replacement: Option<(Time, u32)>,
     ) {
         let (visit, place) = (self.state.visit.number, &reminder.place);
-        // Imported history sets the clock back, but only a round that is really still ahead can be sent.
+        // Use the real time even while importing history, because only rounds that are still in the future can be sent.
         let now = self.replay.map_or(self.at, |replay| replay.now);
         let mut timers = self.state.timers.iter();
         let armed = timers.find(|t| t.visit == visit && t.place == *place);
@@ -118,7 +119,7 @@ impl DecisionBuilder<'_> {
         let next = schedule.and_then(|schedule| {
             let sent = reminder.sent(&self.state, schedule.date);
             let ahead = |(due, round): &(_, u32)| *due > now && !sent.contains(round);
-            // A round that is due but has not fired yet stays, unless the date has moved.
+            // Keep a timer that is due but has not fired yet, unless the date has moved.
             let is_pending =
                 |a: &(Time, u32)| a.0 <= now && schedule.rounds.contains(a) && !sent.contains(&a.1);
             let pending = armed.filter(is_pending).or(replacement);

@@ -95,7 +95,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Makes the action with this number the one whose result counts under its `await` name, if it has one.
+    /// If the action has an `await` name, resets the `action.<name>` facts and ties them to action `number`.
     pub(super) fn await_result(&mut self, action: &Action, number: u64, status: &str) {
         let Some(name) = &action.awaited else { return };
         if self.has(Feature::NewestResult) {
@@ -105,7 +105,7 @@ impl DecisionBuilder<'_> {
         if self.state.facts.contains_key(&result_path(name)) {
             self.set_fact(result_path(name), Value::Null);
         }
-        // Notes are optional, so a text that uses them must not fail without them.
+        // A task's notes are optional. Default them to empty, so that templates which use them still render.
         let has_notes = self.compiled.features.contains(&Feature::TaskOutcomes)
             || self.state.facts.contains_key(&notes_path(name));
         if action.kind.goes_to(Destination::Person) && has_notes {
@@ -122,7 +122,7 @@ impl DecisionBuilder<'_> {
     ) -> Result<event::Action, Miss> {
         let (base, scope) = (&self.compiled.base, self.scope(signal));
         let (to, body) = if self.replay.is_some() {
-            // History skips the action, so it needs no body, and a missing value is not an incident.
+            // Actions are skipped during a history import, so no body is needed and a missing value is not an incident.
             let to = action
                 .to
                 .as_ref()
@@ -191,12 +191,12 @@ fn render(
         && let (Body::Map(written), Value::Map(body)) = (&action.body, &mut body)
         && let Some(Body::Text(text)) = written.get("text")
     {
-        // Mail clients turn URLs in plain text into links, so values in them must be encoded. This repeats work that
-        // `budget` has already paid for.
+        // Mail clients turn URLs in plain text into links, so render the text again with the values in URLs encoded. A
+        // fresh budget avoids charging for the same text twice.
         let text = mark(text, base, scope, &Budget::default())?.plain_text()?;
         body.insert("text".to_owned(), Value::String(text));
     }
-    // A template is rendered when the email is sent, so the action carries the round or the move for it.
+    // A stored template is rendered only at send time, so save the current round and move in the action for it to read.
     if action.kind.goes_to(Destination::Relay)
         && let Value::Map(body) = &mut body
         && body.contains_key("template")
@@ -224,7 +224,8 @@ fn render(
     Ok((to, body))
 }
 
-/// The customer's zone and language apply only to actions that the customer may read.
+/// The formatting settings for an action. The customer's time zone and language apply only if it may be a message to
+/// them.
 fn base_for<'b>(action: &Action, base: &'b Base, scope: &Scope<'_>) -> Cow<'b, Base> {
     match action.kind.can_be_message() && !is_internal(action, scope.customer) {
         true => Cow::Borrowed(base),

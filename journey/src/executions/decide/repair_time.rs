@@ -1,5 +1,5 @@
-//! Repairs an execution that was decided by a clock that was ahead. Waits that began in the future begin again now, and
-//! waits for a date keep that date. Nothing moves and no action is created, so a hold makes no difference.
+//! Repairs an execution that was processed while the clock was set ahead. Waits that began in the future restart now,
+//! and waits for a date keep that date. Nothing moves and no action is created, so held executions can be repaired too.
 
 use super::{DecisionBuilder, Moment};
 use crate::compiled::{Compiled, Deadline, Trigger};
@@ -25,7 +25,7 @@ pub fn repair_time(
     for timer in state.timers.iter().filter(|t| t.replay_at.is_none()) {
         let due = deciding.repaired_due(timer, &mut patterns);
         let due = due.map_or(timer.due, |due| due.min(timer.due));
-        // A timer that waits for a hold to end may have been due only by the wrong clock.
+        // Also re-arm a timer that was queued during a hold only because the wrong clock made it look due.
         if due != timer.due || (timer.waits && due > now) {
             moved.push((timer, due));
         }
@@ -52,7 +52,7 @@ type Patterns = BTreeMap<String, Vec<RecentSignal>>;
 
 fn rewound_patterns(state: &Execution, now: Time) -> Patterns {
     let mut patterns = state.patterns.clone();
-    // Pins hold due times, which may rightly be in the future.
+    // Skip the entries that `pins` stores here. They are due times, which can legitimately be in the future.
     let progress = patterns.iter_mut().filter(|(key, _)| !pins::is_key(key));
     for seen in progress.flat_map(|(_, seen)| seen) {
         seen.at = seen.at.min(now);
@@ -61,7 +61,8 @@ fn rewound_patterns(state: &Execution, now: Time) -> Patterns {
 }
 
 impl<'a> DecisionBuilder<'a> {
-    /// Keeps the deadlines that were read from a field and fired early from firing again, unless their dates change.
+    /// Stops deadlines that are computed from data, and that the wrong clock fired early, from firing again unless
+    /// their dates change.
     fn pin_fired_deadlines(&self, patterns: &mut Patterns) {
         let (state, began) = (&self.state, self.state.visit.began.at);
         let of_stage = self.stage().into_iter().flat_map(|stage| &stage.deadlines);
@@ -75,7 +76,8 @@ impl<'a> DecisionBuilder<'a> {
             let Ok(due) = after.due(began, &self.compiled.base, &self.scope(None)) else {
                 continue;
             };
-            // A journey's deadline leaves no mark, but it either ends the execution or begins a visit.
+            // Nothing records that a journey deadline has fired. It would have ended the execution or moved it, so
+            // infer it from a visit that began after the due time.
             let has_fired = match is_of_stage {
                 true => state.patterns.contains_key(place),
                 false => deadline.to.is_some() && began >= due,
@@ -104,7 +106,7 @@ impl<'a> DecisionBuilder<'a> {
         }
         let due_from = |start| wait.due(start, &self.compiled.base, &self.scope(None)).ok();
         let (wrong, right) = (due_from(start)?, due_from(now)?);
-        // A timer that a migration kept differs from its definition, and keeps that difference.
+        // A migration may have kept a due time that differs from the definition's. Preserve that offset.
         let due = right.plus(timer.due.since(wrong));
         if let Some(pin) = pin.filter(|_| wrong != right) {
             *pin = pins::pin(right, Some(due));

@@ -1,4 +1,4 @@
-//! Recognises the signals that an execution has no use for, so that they need not be decided.
+//! A fast path for signals that cannot affect an execution.
 
 use super::facts::fit;
 use super::signal::tells_of_customer;
@@ -14,7 +14,8 @@ use crate::signal::Signal;
 
 /// The `Unmatched` event for a signal, if that is certain to be all that [`decide`](super::decide) would return.
 ///
-/// A new rule that reacts to signals without naming their type needs a test here. `tests/laws/skipping.rs` compares the two.
+/// Any new rule that reacts to signals without naming their type needs a check here. `tests/laws/skipping.rs` verifies
+/// that this function agrees with `decide`.
 pub fn skip(
     compiled: &Compiled,
     state: &Execution,
@@ -65,7 +66,8 @@ pub fn skip(
     })
 }
 
-/// Whether the execution is running live, and has nothing pending that any input would settle.
+/// Whether the execution is running normally, with no hold, import, queue, failure or audience departure that even an
+/// unrelated signal could act on.
 fn is_at_rest(state: &Execution, customer: &Customer, moment: Moment) -> bool {
     moment.gate == Gate::Open
         && !moment.history

@@ -60,7 +60,8 @@ impl DecisionBuilder<'_> {
             ..
         } = timer;
         if self.replay.is_none() && self.state.awaits_wake() {
-            // The imported values may end the visit, or move this timer.
+            // An import has changed the customer. Evaluate the conditions first, because the new values may end the
+            // visit or move this timer.
             self.try_conditions();
             if !self.state.timers.contains(timer) {
                 return;
@@ -119,7 +120,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Marks a wait on a field as fired, so that the same past time does not fire again.
+    /// Records that a wait computed from data has fired, so that it is not armed again for the same past time.
     fn mark_field(&mut self, place: &str, wait: &Wait, step: u32) {
         if wait.expression().is_some() {
             self.mark(place, step);
@@ -143,7 +144,7 @@ impl DecisionBuilder<'_> {
         if self.wants(&repeat.place, repeat.when.as_ref(), timer.round) {
             self.owe_round(&repeat.actions, timer.round);
         }
-        // History would skip the actions of every further round up to `until`, so those rounds are only counted.
+        // A history import skips all actions, so count the rounds up to `until` without firing each one.
         let until = self
             .replay
             .map_or(self.at, |replay| replay.until.max(self.at));

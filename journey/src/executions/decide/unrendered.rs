@@ -37,7 +37,7 @@ pub(super) fn by_system(reason: &str) -> By {
 }
 
 impl DecisionBuilder<'_> {
-    /// Raises an incident about an action, and keeps what a retry needs.
+    /// Raises an incident for an action that could not be rendered, and stores what a retry needs.
     pub(super) fn keep_unrendered(
         &mut self,
         action: &Action,
@@ -88,7 +88,7 @@ impl DecisionBuilder<'_> {
         });
     }
 
-    /// Replaces a failed action with one that is rendered from what is known now.
+    /// Renders a failed action again with the current values, and replaces it with the result.
     pub(super) fn render_again(&mut self, failed: &Failed, by: By) -> Result<(), Refusal> {
         let number = failed.number;
         let defined = action_at(self.compiled, &failed.action.place);
@@ -138,7 +138,8 @@ impl DecisionBuilder<'_> {
         Ok(())
     }
 
-    /// Retries the actions of this visit whose missing values have arrived soon after them.
+    /// Retries this visit's actions that failed to render for lack of a value, if they failed within
+    /// [`limits::LATE_VALUE`].
     pub(super) fn render_late(&mut self) {
         let is_wanted = matches!(self.state.status, Status::Active | Status::Completed);
         if self.state.failed.is_empty() || !is_wanted || self.replay.is_some() || self.must_wait() {
@@ -157,13 +158,13 @@ impl DecisionBuilder<'_> {
             .cloned()
             .collect();
         for (index, failed) in recent.iter().enumerate() {
-            // Of several rounds, only the latest is sent.
+            // If several rounds of a repeat or reminder failed, send only the latest.
             let place = &failed.action.place;
             let mut later = recent[index + 1..].iter();
             if is_round_at(failed, place) && later.any(|later| is_round_at(later, place)) {
                 continue;
             }
-            // A refusal only means that the value is still missing.
+            // Ignore errors, such as the value still being missing: the action simply stays failed.
             let by = by_system("the missing value has arrived");
             if self.render_again(failed, by).is_ok() {
                 self.skip_unrendered_rounds(place);

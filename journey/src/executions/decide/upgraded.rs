@@ -1,4 +1,4 @@
-//! Keeps the timers of visits that began before the cluster adopted the current [`Rules`].
+//! Stops an upgrade of the date parsing [`Rules`] from moving the timers of visits that began before it.
 
 use super::DecisionBuilder;
 use crate::expr::{Base, Miss};
@@ -6,8 +6,8 @@ use crate::reading::Rules;
 use crate::time::Time;
 
 impl DecisionBuilder<'_> {
-    /// Recomputes a due time with the rules under which its visit began. A date that only the current rules can read is
-    /// taken if it is still ahead. A past one remains an error, because it would fire at once.
+    /// Recomputes a due time with the parsing rules under which its visit began. A date that only the current rules can
+    /// read is accepted if it is in the future. A past one remains an error, because its timer would fire at once.
     pub(super) fn due_again(
         &self,
         visit: u32,

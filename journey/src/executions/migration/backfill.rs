@@ -1,4 +1,4 @@
-//! Computes what only the new version would have collected from the signals that an execution has received: facts,
+//! Replays an execution's signals to compute what the new version needs but the old one did not collect: facts,
 //! variables, and the progress of triggers that have changed.
 
 use super::counterparts::is_same_trigger;
@@ -26,7 +26,7 @@ pub struct Filled {
     pub vars: BTreeMap<String, Value>,
     /// The signals of the current visit that count towards each new or changed trigger, by its place.
     pub progress: BTreeMap<String, Vec<RecentSignal>>,
-    /// The notes of the new or changed `all` and `idle` triggers, by place.
+    /// The [`Progress`] of the new or changed `all` and `idle` triggers, by place.
     pub notes: BTreeMap<String, Progress>,
 }
 
@@ -39,13 +39,13 @@ pub struct Backfill {
     scratch: Option<Execution>,
     /// The places of the triggers whose progress is rebuilt.
     rebuilt: Vec<String>,
-    /// The signals that were behind a hold at this point of the timeline. They count when they are released.
+    /// The signals that a hold had queued at this point in the timeline. They are replayed when they are released.
     waiting: VecDeque<Signal>,
     /// Whether the timeline may lack signals from the time of this visit, because of a merge, an import or a refusal.
     has_gaps: bool,
     has_start: bool,
-    /// How many events have yet to be seen, for the whole timeline and for the current visit; each is `None` until its first
-    /// event. Retention deletes old signals even from an active execution.
+    /// How many events have yet to be read, for the whole timeline and for the current visit. Each is `None` until its
+    /// first event. Anything but 0 at the end means a gap, which retention can cause even in an active execution.
     missing: [Option<u64>; 2],
     /// The number of the execution's next event.
     end: u64,
@@ -206,7 +206,7 @@ impl Backfill {
         let triggers = if self.visit.1 { &self.rebuilt[..] } else { &[] };
         self.scratch = self.scratch.take().map(|scratch| {
             match instance_of(old, customer, signal, at) {
-                // The execution took part only because the signal changed the customer.
+                // The signal was for another instance, and is in this timeline only because it changed the customer.
                 Instance::Known(instance) if instance != scratch.instance => scratch,
                 _ => replay_signal(new, customer, scratch, triggers, signal, at),
             }

@@ -52,7 +52,8 @@ impl Execution {
         self.carried(action).map_or(self.version, |c| c.version)
     }
 
-    /// The execution in the terms of the version that defines a pending action, for deciding whether it is still wanted.
+    /// The execution with its stage name and reminder progress translated back to the version that created a pending
+    /// action, so that this version can decide whether the action is still wanted.
     pub fn as_seen_by(&self, action: &Action) -> Cow<'_, Execution> {
         self.as_defined(action, self.carried(action))
     }

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 /// Each part of the new version, in order, with its counterpart in the old one.
 pub(crate) type Pairs<'a, T> = Vec<(Option<&'a T>, &'a T)>;
 
-/// The properties by which a part is compared.
+/// The properties used to match a transition, deadline, repeat or reminder across versions.
 struct Profile {
     /// The kind of trigger and the target, which counterparts must share. `None` for parts without either.
     group: Option<String>,

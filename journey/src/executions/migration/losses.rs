@@ -1,4 +1,4 @@
-//! Names what a migration cannot carry over, for the plan.
+//! Warns, in a migration plan, about what cannot be carried over to the new version.
 
 use super::backfill::rebuilt;
 use super::{Versions, stage_named};

@@ -1,4 +1,4 @@
-//! Predicts the effect of a migration on one execution, for the plan.
+//! Predicts the effect of a migration on one execution.
 
 use super::{Filled, Versions};
 use crate::compiled::{Compiled, Deadline};
@@ -42,7 +42,7 @@ pub struct Preview {
 /// Predicts a migration without changing anything.
 ///
 /// # Errors
-/// The execution would be refused.
+/// The execution cannot be migrated.
 pub fn preview(
     versions: Versions<'_>,
     state: &Execution,

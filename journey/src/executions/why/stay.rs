@@ -22,7 +22,7 @@ impl Asking<'_> {
         way
     }
 
-    /// Adds to `text` why each reminder without a timer has none.
+    /// Appends to `text` an explanation for each reminder that is not scheduled.
     pub(super) fn note_idle_reminders(&self, stage: &Stage, text: &mut String) {
         for reminder in &stage.reminders {
             if self.timer(&reminder.place).is_some() {

@@ -1,4 +1,4 @@
-//! Explains how the time of a running wait came about.
+//! Explains how a pending timer's due time was computed.
 
 use super::{Asking, Way};
 use crate::compiled::{Transition, Trigger};

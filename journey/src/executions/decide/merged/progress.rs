@@ -11,7 +11,8 @@ use crate::wait::Wait;
 use std::collections::BTreeMap;
 
 impl DecisionBuilder<'_> {
-    /// Takes the reminders that `other` has sent, and returns the patterns to which it adds something.
+    /// Marks the reminders that `other` has sent as sent here too. Returns the combined progress of each trigger that
+    /// `other` advances.
     pub(super) fn inherit_progress(
         &mut self,
         other: &Execution,
@@ -35,7 +36,8 @@ impl DecisionBuilder<'_> {
                 continue;
             };
             if let Some(mark) = other.patterns.get(&acted_key(&theirs.place)) {
-                // A message that was not sent is withdrawn, so the survivor must still be able to send its own.
+                // The merge withdraws the other run's pending messages. If it has any, don't mark the transition as
+                // done, so that this run can still send them.
                 if !has_unsent(other, theirs) {
                     patterns.insert(acted_key(&ours.place), mark.clone());
                 }
@@ -50,7 +52,7 @@ impl DecisionBuilder<'_> {
         patterns
     }
 
-    /// The progress of a trigger together with `theirs`; `None` if that adds nothing.
+    /// Combines this run's progress on a trigger with the other run's. Returns `None` if `theirs` adds nothing.
     fn combined(&mut self, way: &Transition, theirs: &[RecentSignal]) -> Option<Vec<RecentSignal>> {
         let ours = self.state.patterns.get(&way.place).cloned();
         let mut ours = ours.unwrap_or_default();

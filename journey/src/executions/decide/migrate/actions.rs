@@ -13,7 +13,7 @@ use crate::task::{OUTCOMES, Task};
 use crate::value::Value;
 use std::collections::BTreeMap;
 
-/// The new places of the repeats that have pending actions.
+/// Maps old places to new ones for the repeats in each stage where a repeat has a pending action.
 pub(super) fn repeats(versions: Versions<'_>, before: &Execution) -> BTreeMap<String, String> {
     let is_pending = |place: &str| before.owed.iter().any(|o| o.is_round_of(place));
     let mut places = BTreeMap::new();
@@ -34,7 +34,7 @@ fn stage_of(place: &str) -> Option<&str> {
 }
 
 impl DecisionBuilder<'_> {
-    /// The actions that change, by number.
+    /// The pending and failed actions that the migration rewrites, by action number.
     pub(super) fn redefined(&self, versions: Versions<'_>) -> BTreeMap<u64, Action> {
         let owed = self.state.owed.iter();
         let tasks = owed.map(|o| (o.number, self.with_new_outcomes(versions, &o.action)));
@@ -51,7 +51,8 @@ impl DecisionBuilder<'_> {
             .collect()
     }
 
-    /// An awaited task with the outcomes of the new version's task of that name, if they differ.
+    /// Updates an open task to the outcomes of the new version's task with the same `await` name. Returns `None` if
+    /// nothing changes.
     fn with_new_outcomes(&self, versions: Versions<'_>, action: &Action) -> Option<Action> {
         let name = Task::of(action).and(action.awaited.as_ref())?;
         let stage = stage_of(&action.place).map(|stage| versions.migration.rename(stage));
@@ -84,8 +85,8 @@ impl DecisionBuilder<'_> {
     }
 }
 
-/// An action that could not be rendered, at the place of its counterpart: an equal action in the same stage or, if the stage
-/// has as many actions as before, the one at the same position.
+/// Points an action that could not be rendered at its definition in the new version: an equal action in the same stage
+/// or, if the stage has as many actions as before, the one at the same position.
 fn relocated(versions: Versions<'_>, action: &Action) -> Option<Action> {
     let old = action_at(versions.old, &action.place)?;
     let from = stage_of(&old.place);

@@ -1,11 +1,11 @@
-//! Moves the notes of reminders, and of `all` and `idle` triggers, to their counterparts.
+//! Carries the [`Progress`] of reminders, and of `all` and `idle` triggers, over to the new version.
 
 use crate::execution::Execution;
 use crate::migration::counterparts::is_same_trigger;
 use crate::migration::{MovedNote, Versions, counterparts};
 use crate::notes::Progress;
 
-/// The notes to keep. A reminder's note outlives its visit, so every stage is considered.
+/// The progress to keep. Every stage is checked, because the record of sent reminders outlives a visit.
 pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote> {
     let note = |place: &str| before.progress(place);
     let mut notes: Vec<MovedNote> = Vec::new();

@@ -43,8 +43,8 @@ pub(crate) fn replay_signal(
     deciding.state
 }
 
-/// Adds the steps of a changed `all` or `sequence` that the old one had seen but the timeline cannot show, because the
-/// signals went to an execution that was merged into this one.
+/// Adds to the `replayed` progress of a changed `all` or `sequence` the steps that the `old` trigger inherited in a
+/// merge. Those signals went to another execution, so replaying this one's timeline misses them.
 pub(super) fn with_inherited(
     replayed: &[RecentSignal],
     new: &Transition,

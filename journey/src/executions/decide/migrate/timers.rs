@@ -43,7 +43,7 @@ enum Timing<'a> {
     At(&'a Transition, &'a Expression),
 }
 
-/// How far the wait of the old version has got.
+/// The state of a wait on the old version.
 #[derive(Clone, Copy)]
 enum Progress<'a> {
     NotStarted,
@@ -218,7 +218,8 @@ impl<'a> Mover<'a> {
         let seen = replayed.or(kept).cloned().unwrap_or_default();
         let was_cancelled = kept.is_some_and(|kept| kept.iter().any(|signal| signal.step == 0));
         let progress = match self.progress(old.and_then(Timed::of)) {
-            // The signal that cancelled the old absence may not count for the new one.
+            // The trigger has changed, so the signal that cancelled the old `absent` wait may no longer match. Start
+            // again.
             Progress::Over if replayed.is_some() && was_cancelled => Progress::NotStarted,
             progress => progress,
         };
@@ -235,7 +236,7 @@ impl<'a> Mover<'a> {
                 }
                 true
             }
-            // The signal arrived, which settled the absence.
+            // The awaited signal has arrived, so this `absent` trigger needs no timer.
             (Trigger::Absent { .. }, _) if seen.iter().any(|signal| signal.step == 0) => true,
             (_, Some(timed)) => {
                 self.wait(timed, progress, before.visit.began.at);
@@ -288,12 +289,13 @@ impl<'a> Mover<'a> {
         }
     }
 
-    /// Transfers one wait, which usually counts from `start`.
+    /// Transfers one wait. `start` is when it would have begun on the new version.
     fn wait(&mut self, new: Timed<'_>, progress: Progress<'_>, start: Time) {
         let (base, now) = (&self.versions.new.base, self.scope.now);
         let recompute = self.versions.migration.recompute;
         let computed = new.due(start, base, &self.scope);
-        // Only these waits are ever recomputed, so only they need a pin to keep their due time.
+        // Later decisions recompute these waits from the definition, so keeping another due time needs a pin (see
+        // `pins`).
         let needs_pin = new.follows_data()
             || new.follows_zone()
             || matches!(new.kind, TimerKind::Delay | TimerKind::Absent);
