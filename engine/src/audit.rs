@@ -1,8 +1,8 @@
-//! The audit trail. The catalog and each shard keep a hash chain of rows, and a row travels in the same log entry as the
-//! change that it describes.
+//! The audit trail. The catalog and each shard keep a hash chain of rows, and a row travels in the same log entry as the change
+//! that it describes.
 //!
-//! The API runs each handler [`within`] an [`Operation`]. Whatever the handler proposes picks that up, so handlers contain
-//! no audit code. `docs/decisions/0014-audit-trail.md` explains the design.
+//! The API runs each handler [`within`] an [`Operation`]. Every change that the handler proposes is attributed to that
+//! operation automatically, so handlers contain no audit code. `docs/decisions/0014-audit-trail.md` explains the design.
 
 mod access;
 pub(crate) mod catalog;
@@ -77,7 +77,8 @@ pub fn pseudonym_text(key: Option<&[u8]>, workspace: &str, customer: &Identifier
         .unwrap_or_default()
 }
 
-/// Completes a row before it is proposed. Rows of one day expire together.
+/// Sets a row's time, expiry and defaults, and truncates its texts, before it is proposed. All rows from the same day expire
+/// together.
 pub(crate) fn stamp(row: &mut AuditRow, at: i64, history: &Store) {
     row.at = at;
     row.expires = (at / DAY_MICROS + 1 + i64::from(history.audit_keep_days())) * DAY_MICROS;

@@ -14,7 +14,7 @@ use sojourn_proto::stored::BackupPart;
 use sojourn_proto::stored::backup_part::Part;
 use std::io::{BufRead, BufReader, Read};
 
-/// The maximum size of a part. Checkpoint chunks are the largest.
+/// The maximum size of one encoded `BackupPart`. Checkpoint chunks are the largest parts.
 const PART_MAX: usize = 65 << 20;
 
 fn push_part(page: &mut Vec<u8>, part: Part) {

@@ -1,7 +1,8 @@
-//! The message record, which answers what happened to each outgoing message. docs/messages/messages.md describes it.
+//! Message records, which show what happened to each outgoing message; see `docs/messages/messages.md`.
 //!
-//! It has no store of its own. A `Follower` derives events from one record's decisions, and [`fold`] combines the events of
-//! all of a customer's records. Audiences, email reports, streams, exports and `Customers.ListMessages` all read it this way.
+//! They are derived from history rather than stored. A `Follower` derives events from the decisions of one customer record, and
+//! [`fold`] combines the events from all records that were merged into a customer. Audiences, email reports, streams, exports
+//! and `Customers.ListMessages` all read messages this way.
 
 pub(crate) mod delivery;
 mod follow;
@@ -40,9 +41,10 @@ pub const SENT_SIGNAL: &str = "email.sent";
 /// The class of an email to a computed address that is not the customer's. It is never tracked, so email reports leave it
 /// out. Unlike staff email, it follows the customer's consent and caps, and raises signals.
 pub const OTHER_READER: &str = "other";
-/// The stored delivery of a webhook or call that was on a channel when its result arrived.
+/// Stored as the `delivery` of a webhook's or call's result to show that the action counted as a message to the customer at the
+/// time, even if the contact policy changes later.
 pub const ON_CHANNEL: &str = "{}";
-/// The source of the signals about an email.
+/// The `source` field of the signals that Sojourn raises about an email, such as `email.sent`.
 pub(crate) const OWN_SOURCE: &str = "sojourn";
 
 /// An event's type in streams and exports.
@@ -72,13 +74,14 @@ pub(crate) fn execution_of(event: &MessageEvent) -> &str {
     event.id.split_once('.').unwrap_or_default().0
 }
 
-/// The message ID of a member for whom a broadcast creates no email.
+/// The ID of the skipped message that is recorded when a broadcast leaves out one of its audience's members.
 pub fn left_out_id(broadcast: &CatalogBroadcast, key: &Identifier) -> String {
     let record = crate::erasure::hash_of(&broadcast.workspace, key);
     format!("{record:016x}-{}", broadcast.name)
 }
 
-/// The cause of the decision that records why a broadcast creates no email for a member. It does not count as activity.
+/// Builds the cause for a decision that records why a broadcast left out this customer. The decision does not count as customer
+/// activity.
 pub(crate) fn left_out(broadcast: &CatalogBroadcast, customer: &Customer, why: &str) -> Cause {
     let id = left_out_id(broadcast, &customer.key);
     let event = MessageEvent {
@@ -101,7 +104,7 @@ pub(crate) fn left_out(broadcast: &CatalogBroadcast, customer: &Customer, why: &
     })
 }
 
-/// The event of a decision whose cause is that a broadcast left the customer out.
+/// The `Skipped` message event in a decision that records a broadcast leaving out the customer; `None` for other decisions.
 pub fn left_out_event(decision: &Decision) -> Option<MessageEvent> {
     match &decision.cause {
         Cause::Sweep(sweep) if !sweep.left_out.is_empty() => Some(MessageEvent {
@@ -222,7 +225,7 @@ pub async fn past_of(
     Ok(all)
 }
 
-/// Like [`events_of`], for a shard's owner.
+/// Like [`events_of`], using a shard's access to other records and the default deadline.
 pub(crate) async fn all_events(
     shard: &ShardContext,
     workspace: &str,

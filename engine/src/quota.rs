@@ -41,7 +41,8 @@ pub struct Allowance {
     meter: Arc<Meter>,
 }
 
-/// Holds one move of the quota while an execution decides, so that concurrent decisions cannot all take the last one.
+/// Reserves one stage transition from the daily quota while a decision is made, so that concurrent decisions cannot all take
+/// the last one.
 pub struct MoveReservation<'a>(&'a Meter);
 
 impl Drop for MoveReservation<'_> {
@@ -51,7 +52,7 @@ impl Drop for MoveReservation<'_> {
 }
 
 impl Allowance {
-    /// The allowance of a record, measured by the workspace's meter on this node.
+    /// Combines the quotas in a workspace's record with this node's meter for that workspace.
     pub fn new(record: &v1::Workspace, meters: &Meters) -> Allowance {
         Allowance {
             name: record.name.clone(),
@@ -107,7 +108,7 @@ impl Allowance {
     /// Admits all of `count` signals or none of them.
     ///
     /// # Errors
-    /// How long the sender should wait.
+    /// The rate limit is exceeded. The error is how long the sender should wait.
     pub fn admit_signals(&self, count: usize, now: Time) -> Result<(), Duration> {
         match self.quotas.signals_per_second {
             0 => Ok(()),
@@ -163,8 +164,8 @@ fn day_in(zone: &TimeZone, now: Time) -> u32 {
         + u32::from(date.day().unsigned_abs())
 }
 
-/// Whether a day is later than any time zone explains, so that a wrong clock must have started it. Apply uses this rule, so
-/// it must be the same on every replica.
+/// Whether `day` (YYYYMMDD) is later than tomorrow in UTC, which only a wrong clock can cause. The catalog's state machine uses
+/// this rule, so it must be the same on every replica.
 pub(crate) fn is_future_day(day: u32, now: Time) -> bool {
     day > day_in(&TimeZone::UTC, now.plus(Span::from_seconds(86_400)))
 }

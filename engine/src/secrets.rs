@@ -18,14 +18,14 @@ use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::Path;
 
-/// Marks the name of a stored secret where a file is expected.
+/// A file setting that starts with this prefix names a stored secret instead of a path.
 const STORED_PREFIX: &str = "secret:";
-/// The most that is read of a secret's file.
+/// The maximum number of bytes read from a secret's file.
 const FILE_BYTES: u64 = 64 * 1024;
 /// The maximum length of a stored secret's name.
 const NAME_BYTES: usize = 128;
 
-/// The name of the stored secret that a location refers to, if it is not a file.
+/// Extracts `NAME` from `secret:NAME`; `None` for an ordinary file path.
 pub fn stored_name(file: &str) -> Option<&str> {
     file.strip_prefix(STORED_PREFIX)
 }
@@ -33,7 +33,7 @@ pub fn stored_name(file: &str) -> Option<&str> {
 /// Checks the name of a stored secret.
 ///
 /// # Errors
-/// It is not valid. The message does not quote it, in case it is the value.
+/// The name is not valid. The message does not quote it, in case the user passed the secret's value by mistake.
 pub fn validate_name(name: &str) -> Result<(), String> {
     let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_' || b == b'-';
     if name.len() <= NAME_BYTES
@@ -67,7 +67,7 @@ impl SecretReader {
     /// Reads the secret in `env`, or else in `file`. Returns `None` only if both are empty.
     ///
     /// # Errors
-    /// It cannot be read or decrypted.
+    /// The secret cannot be read or decrypted.
     pub fn read(&self, env: &str, file: &str) -> Result<Option<String>, String> {
         match stored_name(file) {
             Some(name) if env.is_empty() => self.decrypt(name).map(Some),
@@ -78,7 +78,7 @@ impl SecretReader {
     /// Reads a credential, without surrounding white space.
     ///
     /// # Errors
-    /// It is empty or cannot be read.
+    /// The credential is empty or cannot be read.
     pub fn credential(&self, credential: &v1::EndpointCredential) -> Result<String, String> {
         let v1::EndpointCredential { name, env, file } = credential;
         if is_special_file(file) {
@@ -97,7 +97,7 @@ impl SecretReader {
     /// Decrypts a stored secret.
     ///
     /// # Errors
-    /// It has not been set, or this node lacks its key.
+    /// The secret has not been set, or this node lacks its key.
     pub fn decrypt(&self, name: &str) -> Result<String, String> {
         let Some(secret) = self.stored.get(&self.workspace, name) else {
             let flag = match self.workspace.as_str() {
@@ -132,7 +132,8 @@ pub(crate) fn read_local(env: &str, file: &str) -> Result<Option<String>, String
         .map_err(|error| format!("the secret's file {file}: {error}"))
 }
 
-/// Whether a path leads to something other than a regular file. Opening a pipe blocks until its other end is opened.
+/// Whether a path exists but is not a regular file. Callers avoid such paths, because opening a named pipe can block
+/// indefinitely.
 pub(crate) fn is_special_file(path: impl AsRef<Path>) -> bool {
     std::fs::metadata(path).is_ok_and(|found| !found.is_file())
 }

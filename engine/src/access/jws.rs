@@ -1,5 +1,6 @@
-//! The checks of JSON Web Tokens that logins and hooks share: form, signature and lifetime (RFC 7515, 7517, 7518 and
-//! 7519). Callers decide which algorithms they allow, and check the other claims. Errors are clauses about the token.
+//! The checks of JSON Web Tokens that logins and hooks share: form, signature and lifetime (RFC 7515, 7517, 7518 and 7519).
+//! Callers decide which algorithms they allow, and check the other claims. Errors refer to the token as "it", so that callers
+//! can add their own prefix.
 
 #[cfg(test)]
 mod tests;
@@ -32,7 +33,7 @@ impl<'a> Jwt<'a> {
             return Err("it is encrypted; turn off token encryption at its issuer");
         }
         let token = Jwt::split(token).ok_or("it is not a JSON Web Token")?;
-        // We support no extension, and an empty list is invalid too.
+        // Any `crit` header is an error: we support no extensions, and RFC 7515 forbids an empty list.
         if token.header.contains_key("crit") {
             return Err("its header requires an unsupported extension (`crit`)");
         }

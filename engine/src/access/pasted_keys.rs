@@ -23,7 +23,8 @@ pub fn read(text: &str) -> (Vec<Pem>, Vec<&str>) {
         }
         rest.extend(parts.nth(1));
     }
-    // A block whose first line is damaged leaves a bare key between its dashes.
+    // If a block's BEGIN line is damaged, its base64 is still in the remaining text. Splitting at the dashes recovers it as a
+    // bare key.
     let rest = rest.into_iter().flat_map(|text| text.split(DASHES));
     (blocks, rest.collect())
 }

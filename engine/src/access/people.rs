@@ -4,10 +4,11 @@ use super::AccessState;
 use sojourn_proto::v1::LoginPolicy;
 
 impl AccessState {
-    /// The login policy, with the defaults if none has been saved.
+    /// The login policy, or the defaults if none has been saved.
     ///
-    /// Reset by email is on for a new cluster, which saves its policy along with its first person. It is off for clusters
-    /// with accounts from before feature level 9, whose addresses someone else may read.
+    /// Password reset by email defaults to on only while the cluster has no people; a new cluster saves the policy along with
+    /// its first person. It defaults to off for a cluster with accounts from before feature level 9, because someone else may
+    /// be able to read the mail for those accounts.
     pub fn login_policy(&self) -> LoginPolicy {
         self.logins.policy.unwrap_or_else(|| LoginPolicy {
             provider_only: false,
@@ -18,7 +19,7 @@ impl AccessState {
         })
     }
 
-    /// The keys of authenticator apps that are sealed under the nodes' key for secrets.
+    /// The encrypted keys of people's authenticator apps. They are encrypted with the same keys as stored secrets.
     pub fn sealed_values(&self) -> impl Iterator<Item = &[u8]> {
         self.principals()
             .filter_map(|principal| principal.person.as_ref()?.authenticator.as_ref())

@@ -13,7 +13,6 @@ macro_rules! permissions {
         }
 
         impl Permission {
-            /// Every permission.
             pub const ALL: &[Permission] = &[$(Permission::$variant,)*];
 
             /// The name that users see and the catalog stores.
@@ -74,7 +73,7 @@ permissions! {
 }
 
 impl Permission {
-    /// Whether only a grant on `*` can give this permission.
+    /// Whether this permission concerns the whole cluster, so that only a grant on `*` (all workspaces) can give it.
     pub const fn is_cluster_wide(self) -> bool {
         Permissions::CLUSTER.contains(self)
     }
@@ -134,7 +133,7 @@ impl Permissions {
         }
     }
 
-    /// The permissions that have any effect in a workspace, or in `*`.
+    /// The permissions that can be granted in `place`, which is a workspace or `*`. Cluster permissions need `*`.
     pub fn possible_in(place: &str) -> Permissions {
         if place == super::EVERYWHERE {
             Permissions::ALL

@@ -10,7 +10,6 @@ pub const EXTERNAL: &str = "external";
 /// A profile that cannot be changed or deleted.
 #[derive(Debug)]
 pub struct BuiltIn {
-    /// Its name in grants.
     pub name: &'static str,
     /// Who it is for.
     pub description: &'static str,

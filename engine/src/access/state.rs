@@ -13,7 +13,7 @@ use subtle::ConstantTimeEq;
 
 /// The maximum number of deleted principals' names to keep. The oldest are dropped first, service accounts before people.
 const FORMER_NAMES: usize = 100_000;
-/// The maximum number of departures to keep. The oldest are dropped first.
+/// The maximum number of records of people losing access to a workspace. The oldest are dropped first.
 const DEPARTURES: usize = 100_000;
 
 /// Principals, their credentials and custom profiles. Times are microseconds since 1970.
@@ -23,7 +23,7 @@ pub struct AccessState {
     pub position: u64,
     /// Whether requests need credentials.
     pub guarded: bool,
-    /// The login providers, and the first administrator's code.
+    /// The login policy, the login providers and the code for creating the first administrator.
     pub logins: stored::LoginSettings,
     last_principal: u64,
     principals: BTreeMap<u64, Arc<Principal>>,
@@ -39,21 +39,21 @@ pub struct AccessState {
 /// Why a token is not accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Rejection {
-    /// It has no known prefix.
+    /// The token has no known prefix.
     #[error("this is not a Sojourn token; tokens start with sjs_ or sjp_")]
     Malformed,
-    /// Its length or checksum is wrong.
+    /// The token's length or checksum is wrong.
     #[error("the token is incomplete or has been altered; copy it again")]
     Altered,
-    /// The catalog does not have it.
+    /// The catalog has no matching credential.
     #[error("token {0} has been revoked or belongs to another cluster")]
     Unknown(CredentialId),
-    /// It expired at this time.
+    /// The token expired at this time.
     #[error("token {0} has expired")]
     Expired(CredentialId, i64),
 }
 
-/// When a credential expires unless it is used before then.
+/// When a credential expires: at its fixed expiry or after its idle timeout, whichever comes first.
 pub fn expiry(credential: &Credential) -> Option<i64> {
     let used = credential.last_used_at.unwrap_or(credential.created_at);
     let idle = credential
@@ -88,7 +88,7 @@ impl AccessState {
         self.last_principal + 1
     }
 
-    /// The service accounts of a workspace, or of `*`.
+    /// The service accounts that belong to a workspace. Pass `*` for the cluster-wide accounts.
     pub fn accounts(&self, workspace: &str) -> impl Iterator<Item = &Arc<Principal>> {
         self.principals().filter(move |principal| {
             let account = principal.account.as_ref();
@@ -96,7 +96,6 @@ impl AccessState {
         })
     }
 
-    /// A service account by name.
     pub fn account(&self, workspace: &str, name: &str) -> Option<&Arc<Principal>> {
         self.accounts(workspace).find(|found| found.name == name)
     }
@@ -136,7 +135,7 @@ impl AccessState {
     /// Finds a credential that was verified earlier.
     ///
     /// # Errors
-    /// It has since been revoked or has expired.
+    /// The credential has since been revoked or has expired.
     pub fn current(&self, id: CredentialId, now: i64) -> Result<&Arc<Credential>, Rejection> {
         unexpired(id, self.credential(id.as_str()), now)
     }
@@ -299,7 +298,8 @@ impl AccessState {
         }
     }
 
-    /// The stored form. It is absent until the first change, so that the catalog's hash equals an earlier release's.
+    /// Converts the state for storage. Returns `None` until the first change, so that the catalog has the same hash as on a
+    /// release without access control.
     pub fn to_stored(&self) -> Option<stored::Access> {
         (self.position > 0).then(|| stored::Access {
             position: self.position,

@@ -48,7 +48,7 @@ impl TokenKind {
 pub struct CredentialId([u8; ID_BYTES]);
 
 impl CredentialId {
-    /// Reads an ID, which must not be followed by the rest of its token.
+    /// Parses a credential ID. A whole token is rejected, even though it starts with its ID.
     pub fn new(id: &str) -> Option<CredentialId> {
         TokenKind::of(id)?;
         let bytes: [u8; ID_BYTES] = id.as_bytes().try_into().ok()?;
@@ -61,7 +61,6 @@ impl CredentialId {
         std::str::from_utf8(&self.0).unwrap_or_default()
     }
 
-    /// What the token is for.
     pub fn kind(&self) -> TokenKind {
         // `new` accepts only known prefixes.
         TokenKind::of(self.as_str()).unwrap_or(TokenKind::Invitation)
@@ -82,7 +81,7 @@ impl fmt::Debug for CredentialId {
 
 /// Generates a new token.
 pub fn generate(kind: TokenKind) -> String {
-    // A secret must not be reproducible.
+    // Tokens must be unpredictable, so this bypasses the lint that keeps simulations deterministic.
     #[allow(clippy::disallowed_methods)]
     let mut rng = rand::rng();
     format::build(kind.prefix(), |below| rng.random_range(0..below))
@@ -91,7 +90,7 @@ pub fn generate(kind: TokenKind) -> String {
 /// Checks a token's format and returns its ID.
 ///
 /// # Errors
-/// It is not a token, or its checksum is wrong.
+/// The text is not a token, or its checksum is wrong.
 pub fn parse(token: &str) -> Result<CredentialId, Rejection> {
     TokenKind::of(token).ok_or(Rejection::Malformed)?;
     let id = token.get(..ID_BYTES).filter(|_| format::is_intact(token));

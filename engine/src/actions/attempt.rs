@@ -40,9 +40,8 @@ pub(crate) const READDRESSED: &str = "; sent to ";
 pub struct Attempt {
     pub customer: CustomerKey,
     pub key: ExecutionKey,
-    /// Where the execution began, if it was adopted in a merge.
+    /// Where the execution began, if a merge moved it here from another customer record.
     pub origin: Option<Box<Origin>>,
-    /// The action's number.
     pub number: u64,
     /// The number in the action's idempotency key.
     pub id: u64,
@@ -70,14 +69,16 @@ impl Attempt {
         (self.customer.clone(), self.key.clone(), self.number)
     }
 
-    /// Waits until the attempt may start. From then on, a handover waits for its result instead of recalling it.
+    /// Waits until the shard allows the attempt to start. From then on, a handover of the shard waits for the result instead of
+    /// cancelling the attempt.
     pub(super) async fn start(&self) {
         if let Some(shard) = &self.shard {
             shard.start_attempt(&self.action_id()).await;
         }
     }
 
-    /// Keeps a result in the shard's outlet, where it outlasts this leadership.
+    /// Saves a result in the replica's memory (its outlet). If the leadership ends before the result is committed, it can be
+    /// resubmitted without repeating the action.
     pub(super) fn keep(&self, result: AttemptResult) {
         if let Some(shard) = &self.shard {
             let known = KnownResult {
@@ -108,8 +109,9 @@ impl Attempt {
         })
     }
 
-    /// The instant after the previous erasure of the customer's key, or 0 if there was none. Any erasure from then on is of
-    /// this customer, even if it was requested before the attempt began. Also 0 if the execution is gone.
+    /// The time from which the customer's key has meant this customer: just after the key was last erased, or 0 if it never
+    /// was. Any erasure from then on applies to this customer, even if it was requested before the attempt began. Also 0 if the
+    /// execution is gone.
     pub(super) fn known_since(&self) -> Time {
         let (who, id) = (&self.customer, self.execution());
         let previous = || {
@@ -128,7 +130,7 @@ impl Attempt {
             .unwrap_or(Reader::Unconfirmed)
     }
 
-    /// Reads the action as its journey defines it; `None` if it is no longer pending.
+    /// Calls `read` with the action's compiled definition and its customer. Returns `None` if the action is no longer pending.
     pub(super) fn with_definition<T>(
         &self,
         read: impl FnOnce(&compiled::Action, &Customer) -> T,
@@ -172,7 +174,7 @@ pub(crate) fn idempotency_key(execution: ExecutionId, number: u64, action: &Acti
 
 /// Carries out actions outside the node.
 pub trait ActionRunner: Remote {
-    /// The queue of an endpoint, if it exists now.
+    /// The endpoint's queue; `None` if the endpoint does not exist.
     fn limiter(&self, workspace: &str, name: &str) -> Option<Arc<EndpointLimiter>>;
 
     /// The queue of the email relay, if there is one.
@@ -220,7 +222,7 @@ pub struct ActionContext {
     /// Provides up-to-date cluster state for the check before sending.
     pub authority: Arc<dyn Authority>,
     pub signals: Arc<dyn SignalSender>,
-    /// See [`super::scheduler::turns`].
+    /// Limits how many of this node's shards fire timers at once; see [`super::scheduler::turns`].
     pub turns: Arc<Semaphore>,
     /// The messages in flight, for frequency caps.
     pub contacts: Contacts,
@@ -285,8 +287,8 @@ impl ActionRunner for ActionContext {
         owed: &Owed,
         resumed: Time,
     ) -> Standing {
-        // Treat the audience sweep as finished here. The attempt itself checks the sweep, because deferring an attempt also
-        // updates the customer's record.
+        // `|_| true` assumes that audience memberships are up to date. The attempt checks that itself and is deferred if they
+        // are not, and recording the deferral also updates the customer's record.
         gate::screen(self, view, workspace, who, owed, Some(resumed), &|_| true).standing
     }
 
@@ -320,7 +322,7 @@ async fn run(context: &ActionContext, attempt: &Attempt, ticket: Option<Ticket>)
     let readdressed = is_email.then(|| gate::readdressed(context, attempt).map(Box::new));
     let readdressed = readdressed.flatten();
     let mut result = act(context, readdressed.as_deref().unwrap_or(attempt), ticket).await;
-    // The timeline otherwise shows only the address that the email was created with.
+    // Add the new address to the result. Otherwise the timeline would show only the address that the email was created with.
     if let (Some(sent), AttemptResult::Done { detail } | AttemptResult::Completed { detail, .. }) =
         (&readdressed, &mut result)
     {

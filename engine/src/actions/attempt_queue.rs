@@ -1,6 +1,5 @@
-//! A shard's first-in, first-out queues of attempts, one for each priority and endpoint (or kind, if there is no endpoint).
-//! A queue runs a few attempts and holds more in memory. When it is full, it *parks* further customers by keeping only their
-//! hashes.
+//! A shard's first-in, first-out queues of attempts, one for each workspace, priority, action kind and endpoint. A queue runs a
+//! few attempts and holds more in memory. When it is full, it *parks* further customers by keeping only their hashes.
 //!
 //! [`super::endpoint_limiter`] then decides which running attempt is sent next, for all shards together.
 
@@ -18,11 +17,11 @@ pub const RUNNING: usize = 16;
 /// 8-byte hash is queued.
 pub const WAITING: usize = 1_024;
 
-/// The priority, the workspace, and the kind with the endpoint.
+/// Identifies a queue by priority, workspace and a string of the form `KIND ENDPOINT`.
 pub type QueueKey = (Priority, Arc<str>, String);
 
 pub fn queue_of(who: &CustomerKey, action: &Action, priority: Priority) -> QueueKey {
-    // Actions that are addressed to people share one queue.
+    // For kinds without an endpoint, such as email, `to` is a recipient. Leave it out so that all recipients share one queue.
     let to = if action.kind.has_endpoint() {
         action.to.as_str()
     } else {
@@ -38,7 +37,7 @@ pub enum Entered {
     Begins,
     /// The caller must pass the attempt to [`AttemptQueues::wait`].
     Waits,
-    /// Only the customer is queued, and [`AttemptQueues::next`] returns them later.
+    /// The attempt does not fit, so only the customer's hash is queued. [`AttemptQueues::next`] returns it once there is room.
     Parked,
 }
 
@@ -46,7 +45,7 @@ pub enum Entered {
 #[derive(Default)]
 pub struct AttemptQueues {
     queues: HashMap<QueueKey, AttemptQueue>,
-    /// The queues that have parked customers.
+    /// The queues that have overflowed, and so hold customers' hashes in place of their attempts.
     parking: BTreeSet<QueueKey>,
     /// The queue that is being refilled from its parked customers, who go ahead of new arrivals.
     filling: Option<QueueKey>,

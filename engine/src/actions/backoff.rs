@@ -13,8 +13,8 @@ const MAX_MS: u32 = 3_600_000;
 const MAX_MS_COUNTED: u32 = 600_000;
 /// How long retries continue if their number is not configured.
 pub const LASTS: Duration = Duration::from_secs(3 * 86_400);
-/// After this many attempts within the three days, delays are at least [`SLOWLY`], because each attempt adds an entry to
-/// the log and the timeline.
+/// When the number of attempts is not configured, delays after this many attempts are at least [`SLOWLY`], because each attempt
+/// adds an entry to the log and the timeline.
 const QUICKLY: u32 = 500;
 /// The minimum delay after [`QUICKLY`] attempts.
 const SLOWLY: Duration = Duration::from_secs(600);
@@ -31,7 +31,6 @@ pub struct Backoff {
 }
 
 impl Backoff {
-    /// Creates a policy with a number of attempts, and a first and a maximum delay.
     pub fn new(attempts: u32, first_ms: u32, max_ms: u32) -> Backoff {
         Backoff {
             first_ms: first_ms.into(),

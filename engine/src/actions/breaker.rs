@@ -1,4 +1,4 @@
-//! The circuit breaker and token bucket that limit sending to an endpoint. Both are plain values that are given the time.
+//! The circuit breaker and token bucket that limit sending to an endpoint. Neither reads the clock: callers pass in the time.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,9 +8,9 @@ use tokio::time::Instant;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BreakerDecision {
     Now,
-    /// At this time or later.
+    /// The attempt may start at this time or later.
     At(Instant),
-    /// Once an attempt in progress has finished.
+    /// The attempt must wait until a running attempt finishes or the endpoint is saved again.
     Wait,
 }
 
@@ -80,7 +80,7 @@ impl Breaker {
         &self.error
     }
 
-    /// Drops the reply that the last error quotes.
+    /// Removes the endpoint's quoted response from the last error, because it may contain an erased customer's data.
     pub fn forget_quote(&mut self) {
         self.error = crate::erasure::quotes::without_quote(&self.error).to_owned();
     }
@@ -196,7 +196,6 @@ impl Bucket {
         }
     }
 
-    /// Takes one token.
     pub fn take(&mut self, rate: f64, now: Instant) {
         self.level = Some(((self.tokens(rate, now) - 1.0).max(0.0), now));
     }

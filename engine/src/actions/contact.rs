@@ -1,5 +1,7 @@
-//! Caps and quiet hours. Messages that were sent are counted from the customer's [record](send_log) or, if that does not go
-//! back far enough, their history. Messages in flight are reserved here, so that simultaneous ones count each other.
+//! Applies frequency caps and quiet hours.
+//!
+//! Sent messages are counted from the customer's [`send_log`] or, if that does not go back far enough, from their history.
+//! Messages in flight are reserved here, so that two simultaneous messages cannot both take the last place under a cap.
 
 use super::attempt::{ActionContext, Attempt};
 use crate::catalog::TextKind;
@@ -38,7 +40,7 @@ struct Reservations {
     pruned: Time,
 }
 
-/// This node's view of who is being contacted.
+/// The messages that this node is sending, which already count towards frequency caps, and a cache of contact policies.
 #[derive(Default)]
 pub struct Contacts {
     reservations: Mutex<Reservations>,
@@ -334,7 +336,8 @@ fn sent_since(
                     let own = space.and_then(|s| s.version(&e.journey, e.version_of(action)));
                     let name = capped_channel(own.as_deref(), action, &known.customer);
                     channels.extend(name.clone().map(|name| (id(number), name)));
-                    // A message in flight counts until its result says otherwise.
+                    // A message that was in flight during the merge counts as sent, unless a later result shows that it was
+                    // not.
                     let mut in_flight = adopt.in_flight.iter();
                     if in_flight.any(|a| a.action == number && a.execution == execution)
                         && decision.at >= since

@@ -1,4 +1,4 @@
-//! Orders a shard's customers by due time. Those that are due immediately come first, in order of arrival.
+//! Orders a shard's customers by due time. Customers who are due immediately come first, in order of arrival.
 
 use crate::hashing::HashMap;
 use sojourn_journey::time::Time;
@@ -10,7 +10,8 @@ pub(super) const AT_ONCE: Time = Time(i64::MIN);
 /// Hashes of customers, each at most once.
 #[derive(Default)]
 pub struct DueQueue {
-    /// Each entry has a sequence number, and is stale if that differs from the one in `numbers`.
+    /// The customers who are due immediately, as (hash, sequence number). Removal is lazy: an entry is skipped if its sequence
+    /// number differs from the one in `numbers`.
     at_once: VecDeque<(u64, u64)>,
     numbers: HashMap<u64, u64>,
     counter: u64,

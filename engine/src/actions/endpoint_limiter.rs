@@ -35,7 +35,7 @@ pub fn or(value: u32, default: u32) -> u32 {
 #[derive(Default)]
 pub struct EndpointLimiter {
     inner: Mutex<Inner>,
-    /// Attempts that wait to enter the queue.
+    /// The number of attempts still waiting in their shards' own queues, which have not joined this queue yet.
     behind: AtomicU64,
 }
 
@@ -47,7 +47,8 @@ struct Inner {
     breaker: Breaker,
     bucket: Bucket,
     throttle: Throttle,
-    /// Since when attempts have been running without any of them ending.
+    /// When the queue last made progress, by leaving the idle state or finishing an attempt; `None` while no attempt is
+    /// running.
     busy_since: Option<Instant>,
     /// The endpoint as last seen. Saving it again, even unchanged, resets what is known about its health.
     known: Option<v1::Endpoint>,
@@ -100,13 +101,14 @@ pub struct Ticket {
 pub struct Turn {
     limiter: Arc<EndpointLimiter>,
     trial: bool,
-    /// Identifies the action to the breaker. Unique to this turn unless it is set.
+    /// Identifies the action, so that the circuit breaker can count distinct failing actions. It is the ticket's number until
+    /// [`Turn::attempts`] sets it.
     webhook: u64,
     endpoint: v1::Endpoint,
     seen: Option<EndpointHealth>,
 }
 
-/// Counts an attempt as waiting to enter the queue, until this is dropped.
+/// A guard that counts an attempt in the endpoint's backlog while the attempt is still in its shard's own queue.
 pub struct Behind(Arc<EndpointLimiter>);
 
 impl Drop for Behind {
@@ -116,7 +118,7 @@ impl Drop for Behind {
 }
 
 impl EndpointLimiter {
-    /// Takes the last place among the attempts with this priority.
+    /// Joins the back of the queue for this priority.
     pub fn enqueue(self: &Arc<Self>, priority: Priority) -> Ticket {
         let mut inner = self.inner.lock();
         inner.counter += 1;
@@ -149,7 +151,7 @@ impl EndpointLimiter {
         since.map_or(Duration::ZERO, |since| since.elapsed())
     }
 
-    /// Drops the reply that the last error quotes.
+    /// Removes the quoted response from the last error, because it may contain an erased customer's data.
     pub fn forget_quote(&self) {
         self.inner.lock().breaker.forget_quote();
     }
@@ -170,7 +172,7 @@ impl EndpointLimiter {
             _ if disabled.is_some() => (v1::Breaker::Open, None),
             BreakerState::Closed => (v1::Breaker::Closed, None),
             BreakerState::HalfOpen => (v1::Breaker::HalfOpen, None),
-            // The API shows this as open indefinitely.
+            // The API reports a disabled breaker as open, with no end time.
             BreakerState::Disabled => (v1::Breaker::Open, None),
             BreakerState::Open { until } => {
                 let left = micros(until.saturating_duration_since(now));
@@ -279,7 +281,7 @@ impl Drop for Ticket {
 }
 
 impl Turn {
-    /// The endpoint as it was when the turn came.
+    /// The endpoint's configuration at the start of this attempt.
     pub fn endpoint(&self) -> &v1::Endpoint {
         &self.endpoint
     }
@@ -316,7 +318,7 @@ impl Drop for Turn {
             EndpointHealth::Declined
             | EndpointHealth::Failing { .. }
             | EndpointHealth::Gone { .. } => inner.failed += 1,
-            // Skipped messages must not slow down the ones that are sent.
+            // Nothing was sent, so refund the rate limits. Otherwise skipped messages would slow down real ones.
             EndpointHealth::Unsent => {
                 inner.bucket.refund();
                 inner.throttle.refund(now);
@@ -337,7 +339,8 @@ impl Drop for Turn {
     }
 }
 
-/// Logs that the breaker has opened or closed. Erasure cannot reach the log, so the reply is not quoted.
+/// Logs that the breaker has opened or closed. The endpoint's response is left out, because it may contain personal data that
+/// could never be erased from the log.
 fn report(endpoint: &str, before: BreakerState, breaker: &Breaker) {
     let error = crate::erasure::quotes::without_quote(breaker.error());
     match (before, breaker.state()) {

@@ -87,7 +87,7 @@ impl Endpoints {
         self.catalog.newest()
     }
 
-    /// Hooks of the catalog, with the cluster's key.
+    /// The catalog's hooks, which also hold the cluster key that signs links.
     pub(super) fn hooks(&self) -> Hooks {
         self.catalog.hooks()
     }
@@ -102,7 +102,7 @@ impl Endpoints {
         now.is_some_and(|now| now != *sent_to && now.disabled.is_none())
     }
 
-    /// The queue of an endpoint, if it exists now.
+    /// The endpoint's queue, which is created on first use; `None` if the endpoint does not exist.
     pub fn limiter(&self, workspace: &str, name: &str) -> Option<Arc<EndpointLimiter>> {
         let view = self.catalog.newest();
         view.workspace(workspace)?.endpoints.get(name)?;
@@ -124,7 +124,8 @@ impl Endpoints {
         place.turn(read, changed).await
     }
 
-    /// The HTTP client for a workspace's request to `url`, and to no other. Every request that a workspace can cause must use it.
+    /// Returns an HTTP client that enforces the workspace's allowed destinations. Use it only for `url`, which is checked here.
+    /// Every request that a workspace can cause must go through this method.
     ///
     /// # Errors
     /// The workspace may not send to `url`, or it needs CA certificates and this machine has none.
@@ -200,7 +201,8 @@ impl Endpoints {
         states
     }
 
-    /// Drops the replies that the last errors of a workspace's endpoints quote, after an erasure.
+    /// Removes quoted responses from the last errors of a workspace's endpoints, because they may contain an erased customer's
+    /// data.
     pub fn forget_quotes(&self, workspace: &str) {
         let gates = self.gates.lock();
         for (_, limiter) in gates.iter().filter(|((space, _), _)| space == workspace) {

@@ -144,8 +144,8 @@ pub fn check(url: &str) -> Result<(), String> {
     }
 }
 
-/// Resolves names to their permitted addresses, so the address that is checked is the one that is connected to. It holds the
-/// destinations of a restricted workspace.
+/// A DNS resolver that returns only permitted addresses, so the address that is checked is the one that the client connects to.
+/// The field holds the workspace's allowed destinations, if it is restricted.
 pub struct AllowedOnly(pub Option<Destinations>);
 
 impl Resolve for AllowedOnly {

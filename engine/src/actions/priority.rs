@@ -8,7 +8,7 @@ use sojourn_journey::execution::{Execution, Owed};
 use sojourn_journey::plan::Catalog;
 use std::collections::VecDeque;
 
-/// The most turns that a priority takes in a row while a lower one is waiting.
+/// The most consecutive attempts of one priority while a lower priority is waiting.
 const STREAK: u32 = 9;
 
 /// How soon an action is sent, most urgent first.
@@ -16,7 +16,7 @@ const STREAK: u32 = 9;
 pub enum Priority {
     /// Required and staff messages.
     Urgent,
-    /// The other actions of journeys.
+    /// All other journey actions.
     #[default]
     Normal,
     /// Broadcasts.

@@ -22,14 +22,14 @@ const RECIPIENT_FIELDS: [&str; 9] = [
     "msisdn",
 ];
 
-/// Why a message to a damaged phone number is not sent.
+/// The error for a recipient that looks like a phone number but cannot be parsed.
 pub(super) const UNREADABLE: &str = "the recipient is not a readable phone number, so it cannot be checked against the \
                                      suppression list; write it like +15005550101";
 
-/// The trailing digits that a number keeps however it is dialled.
+/// How many trailing digits of a phone number stay the same, with or without area codes and prefixes.
 const LOCAL_DIGITS: usize = 7;
 
-/// The recipient of an action that calls an endpoint operation with a `recipient`.
+/// The action's recipient, if it calls an endpoint operation whose definition declares a `recipient`.
 pub(crate) fn declared(view: &View, workspace: &str, action: &Action) -> Option<String> {
     let definition = view.workspace(workspace)?.definitions.get(&action.to)?;
     if !action.kind.has_endpoint() || !definition.has_messages() {

@@ -1,6 +1,6 @@
 //! Captures the outgoing actions of sandbox workspaces in an inbox, instead of sending them.
 //!
-//! A workspace is a sandbox from its creation and for good. Any view of the catalog that has one of its journeys therefore
+//! Whether a workspace is a sandbox is fixed when it is created. Any view of the catalog that has one of its journeys therefore
 //! also knows that it is a sandbox, and [`gate::screen`] pauses outgoing actions whose journey the view does not have.
 //!
 //! Any other code that sends for a workspace must use `ActionContext::relay_for` or `ActionContext::capture`.

@@ -1,7 +1,8 @@
 //! A shard's scheduler, which runs on its owner. It fires timers and starts actions in order of due time, at a limited pace.
 //!
-//! [`examine`] finds what is due. [`attempts`] runs actions on this node, and [`work`] covers those of workers and people.
-//! A new owner rebuilds the schedule from the first ten bytes of each bucket.
+//! [`examine`] finds what is due. [`attempts`] runs actions on this node, and [`work`] covers those of workers and people. A
+//! new owner rebuilds the schedule from the due time in the header of each bucket (the customers who share a hash), without
+//! decoding the customers.
 
 mod attempts;
 mod blocked;
@@ -43,7 +44,8 @@ use turns::Turns;
 
 /// The most inputs that the scheduler has in flight, from sending them until they are applied.
 const PACE: usize = 256;
-/// Customers examined before other tasks get a turn. A pause or a resume can make millions due at once.
+/// How many customers are examined before the scheduler yields to other tasks. A pause or a resume can make millions due at
+/// once.
 const EXAMINED_AT_ONCE: usize = 256;
 /// The number of [`LeftAlone`] entries at which expired ones are removed.
 const LEFT_ALONE: usize = 4_096;
@@ -64,9 +66,9 @@ struct Sent {
     next: u64,
     /// The action whose result this is; `None` for a timer or a release.
     result_of: Option<u64>,
-    /// The result of an attempt, in case its execution turns out to have moved.
+    /// A copy of the attempt's result, to forward if a merge has moved the execution to another record.
     forward: Option<ForwardedResult>,
-    /// Whether the input may rightly have no effect, in which case it is not retried.
+    /// Whether the input is sent only once. Other inputs are retried if they leave the execution unchanged.
     once: bool,
 }
 
@@ -83,11 +85,7 @@ pub enum LetGo {
     /// A held journey has resumed.
     Journey { workspace: String, journey: String },
     /// An endpoint was saved, so its pending retries are due now.
-    Endpoint {
-        workspace: String,
-        /// The endpoint.
-        name: String,
-    },
+    Endpoint { workspace: String, name: String },
 }
 
 struct Scheduler {
@@ -101,34 +99,38 @@ struct Scheduler {
     busy: HashSet<(CustomerKey, ExecutionKey)>,
     left_alone: HashMap<(CustomerKey, ExecutionKey), LeftAlone>,
     attempting: HashSet<ActionId>,
-    /// Actions that are due regardless of their backoff, and have already been counted towards the quota.
+    /// Actions to start at once, ignoring their backoff, because their endpoint was saved again or their attempt was cancelled
+    /// before it started. They have already been counted towards the quota.
     hurried: HashSet<ActionId>,
-    /// Customers with a postponed message. They are examined after every decision, so that the timeline shows a withdrawal
-    /// at once. A new owner starts with an empty set, and withdraws such a message only when it is due.
+    /// Customers with a postponed message. They are examined after every decision, so that a message that is no longer wanted
+    /// is withdrawn at once. A new owner starts with an empty set, and withdraws such a message only when it is due.
     postponed: HashSet<u64>,
-    /// The running attempts. A recalled attempt ends without a result.
+    /// The running attempts. An attempt that a pause or handover cancels before it starts yields `None`.
     attempts: JoinSet<(Attempt, Option<AttemptResult>)>,
     blocked: blocked::Blocked,
-    /// Requests to other records, and which of them are running.
+    /// Background tasks that complete merges and unlinks, and forward or resubmit results. `running` prevents duplicate merge
+    /// and unlink tasks.
     link_jobs: JoinSet<(CustomerKey, LinkJob)>,
     running: HashSet<(CustomerKey, LinkJob)>,
-    /// The hashes of claimed records, and when to check that their merges have finished.
+    /// The hashes of records that a router has frozen for a merge, each with the time at which to check that the merge has
+    /// finished.
     claims: VecDeque<(tokio::time::Instant, u64)>,
     queues: AttemptQueues,
     /// The queue in which each running attempt takes up a place.
     slots: HashMap<ActionId, QueueKey>,
-    /// The priority of each outgoing first attempt that has not ended.
+    /// The priority of each outgoing action whose first attempt is unfinished. The execution's later actions on the same
+    /// channel reuse it, so that they cannot overtake.
     priorities: HashMap<ActionId, Priority>,
     replies: mpsc::UnboundedSender<(u64, Reply)>,
     counter: u64,
-    /// The executions of resumed journeys. Each gets one release, because a decision during the hold may have left a
-    /// condition unevaluated.
+    /// The executions of resumed journeys. Each is sent one `Input::Release`, so that it evaluates any condition that was
+    /// skipped while the journey was on hold.
     ///
-    /// This queue is lost in a restart. An execution with nothing else pending then evaluates its condition on the next
-    /// signal.
+    /// This queue is lost in a restart. An execution with nothing else pending then evaluates its condition on the next signal.
     releases: VecDeque<(CustomerKey, ExecutionKey)>,
     turns: Turns,
-    /// Whether timers are held after a restore. A hold can start only while the cluster is suspended.
+    /// Whether timers are held while signals are resent after a restore. Such a hold can start only while the cluster is
+    /// suspended, so this never changes back to true.
     is_held: bool,
     /// When this leadership began.
     started: Time,
@@ -181,7 +183,7 @@ pub async fn run(
         turns,
         parked: quota::Parked::new(),
     };
-    // An earlier leadership may have left work and results behind.
+    // If this node owned the shard before, clear its stale work board and resubmit any results that were never committed.
     scheduler.board.clear();
     for (action, _) in scheduler.context.outlet.results() {
         scheduler.resubmit(action);
@@ -192,7 +194,7 @@ pub async fn run(
     let (mut batch, mut answers) = (Vec::new(), Vec::new());
     let turn_ended = scheduler.turns.ended();
     let (mut outlet, board) = (scheduler.context.outlet.changes(), scheduler.board.clone());
-    // This future outlives each pass of the loop, so that it keeps its place in the queue for turns.
+    // Declared outside the loop, because recreating this future would lose the shard's place in the semaphore's queue.
     let mut turn = std::pin::pin!(Fuse::terminated());
     loop {
         let next_claim = scheduler.check_claims();
@@ -234,16 +236,18 @@ pub async fn run(
             Some(done) = scheduler.attempts.join_next(), if !scheduler.attempts.is_empty() => {
                 match done {
                     Ok((attempt, result)) => scheduler.attempted(attempt, result),
-                    // The task catches panics, so it was cancelled because its shard is closing.
+                    // Attempts catch their own panics, so this error means that the task was cancelled as the shard closed.
                     Err(error) => tracing::error!(%error, "an action's attempt failed with an internal error"),
                 }
             }
             Some(done) = scheduler.link_jobs.join_next(), if !scheduler.link_jobs.is_empty() => match done {
                 Ok(job) => scheduler.link_job_done(job),
-                // The next leadership restarts these requests.
+                // Stop the scheduler. The next leadership finds the unfinished merges in the state, and restarts their
+                // requests.
                 Err(error) => return tracing::error!(%error, "a request of a merge failed"),
             },
-            // The outlet also reports every catalog change, so a raised quota wakes the loop too.
+            // Fires when sending is paused or resumed, and on every other catalog change, so raising a quota wakes the loop
+            // too.
             Ok(()) = outlet.changed() => scheduler.outlet_changed(),
             () = board.lease_changed() => {}
             () = tokio::time::sleep(sleep.min(next_claim)) => {}
@@ -275,16 +279,16 @@ impl Scheduler {
         self.due.note(hash, due);
     }
 
-    /// Rereads a bucket's due time.
+    /// Reschedules the customers with this hash from their due time in the committed state.
     fn look(&mut self, hash: u64) {
         let due = self.context.state.lock().next_due(hash);
         self.changed(hash, due);
     }
 
-    /// Records a changed bucket's new due time.
+    /// Reschedules the customers with this hash after their state has changed.
     fn changed(&mut self, hash: u64, due: Option<Time>) {
         self.lag.changed(hash, due, &self.context);
-        // Examining the bucket removes work that is no longer pending from the board.
+        // Examine the customer now if they have open work or a postponed message, because the change may have made it obsolete.
         let due = match self.board.has(hash) || self.postponed.contains(&hash) {
             true => Some(self.context.env.clock.now()),
             false => due,
@@ -303,7 +307,8 @@ impl Scheduler {
             .since(self.context.env.clock.now())
             .0
             .clamp(0, SLEEP_MAX.as_micros() as i64);
-        // Work that is waiting for room is woken by an answer or a turn, not by the clock.
+        // Work is due but cannot start, because too many inputs are in flight or the shard must wait for its turn. A reply or a
+        // turn will wake the loop, so don't spin.
         if micros == 0 && (self.sent.len() >= PACE || self.turns.is_waiting()) {
             return SLEEP_MAX;
         }
@@ -321,7 +326,7 @@ impl Scheduler {
         self.take_back(now);
         let mut budget = EXAMINED_AT_ONCE;
         self.fill(now, &mut budget);
-        // Releases use at most half of the limit, so that timers keep firing.
+        // The executions of resumed journeys use at most half of the in-flight limit, so that timers keep firing.
         while self.sent.len() < PACE / 2 {
             let Some((who, key)) = self.releases.pop_front() else {
                 break;
@@ -351,7 +356,7 @@ impl Scheduler {
         budget == 0
     }
 
-    /// Examines parked customers again once their queue has room.
+    /// Refills the attempt queues that had overflowed, by examining the customers who did not fit.
     fn fill(&mut self, now: Time, budget: &mut usize) {
         for key in self.queues.crowded() {
             while *budget > 0
@@ -452,8 +457,8 @@ impl Scheduler {
             if self.left_alone.len() >= LEFT_ALONE {
                 self.left_alone.retain(|_, left| left.until > now);
             }
-            // Retry sooner after a transient failure. An entry that timed out may still be applied, and must not delay later
-            // work.
+            // Retry sooner after a transient failure, and end the wait as soon as the execution changes: a proposal that timed
+            // out may still be applied, and the work after it must not be delayed.
             let passes = matches!(
                 reply,
                 Reply::Unknown(_) | Reply::NotOwner | Reply::Overloaded { .. } | Reply::Link(_)
@@ -467,8 +472,9 @@ impl Scheduler {
         self.look(hash);
     }
 
-    /// An execution's next event number in the committed state. Run 0 stands for the signals queued for a paused journey,
-    /// and returns that queue's progress.
+    /// Returns a number that changes whenever an input takes effect: the execution's next event number in the committed state.
+    /// A key with run 0 stands for the customer's queue of signals for a paused journey, and yields that queue's progress
+    /// counter.
     fn next_of(&self, (who, key): &(CustomerKey, ExecutionKey)) -> Option<u64> {
         let state = self.context.state.lock();
         let bucket = state.here(who.hash).ok()??;

@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The source of these signals.
+/// The `source` field of the signals that Sojourn sends itself.
 const SOURCE: &str = "sojourn";
 /// The maximum number of attempts at a notification that the shard's owner rejects.
 const NOTIFY_ATTEMPTS: u32 = 5;
@@ -91,7 +91,7 @@ pub(super) async fn run(context: &ActionContext, attempt: &Attempt) -> AttemptRe
             detail: word(&receipt).to_owned(),
         },
         Reply::Refused(error) | Reply::NotFound(error) => AttemptResult::Failed { error },
-        // The signal may have arrived, in which case the next attempt is a duplicate.
+        // The signal may have arrived anyway. Retrying is safe, because the recipient deduplicates it by ID.
         other => postpone(format!("the customer's shard did not respond ({other:?})")),
     }
 }
@@ -220,7 +220,7 @@ async fn deliver(
     false
 }
 
-/// Whether no owner has answered.
+/// Whether a reply means that the shard has no reachable owner, rather than that its owner rejected the signal.
 fn is_outage(reply: &Reply) -> bool {
     match reply {
         Reply::NotOwner | Reply::Unknown(_) => true,
@@ -233,7 +233,7 @@ fn is_outage(reply: &Reply) -> bool {
 mod tests {
     use super::*;
 
-    /// Gives a reply until a time, and receipts from then on.
+    /// A sender that returns the given reply until the given instant, and succeeds afterwards.
     struct Failing(Reply, Instant);
 
     impl SignalSender for Failing {

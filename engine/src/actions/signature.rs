@@ -5,7 +5,7 @@ use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig, STAN
 use base64::engine::{DecodePaddingMode, Engine as _};
 use hmac::{Hmac, KeyInit, Mac};
 
-/// Padding is optional, as it is in receivers' libraries.
+/// A base64 decoder for which padding is optional, as it is in the libraries that receivers use.
 const READER: GeneralPurpose = GeneralPurpose::new(
     &ALPHABET,
     GeneralPurposeConfig::new()
@@ -122,7 +122,8 @@ pub fn is_signed(
     ))
 }
 
-/// Like [`keys`], without the parts of a file that anyone could guess.
+/// The keys for verifying incoming webhooks. Unlike [`keys`], this leaves out labels and comments in a file of secrets, which
+/// an attacker could guess.
 fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     let lines = secret_lines(secret);
     let is_standard = |text: &str| {
@@ -147,7 +148,8 @@ fn accepted_keys(secret: &str) -> Result<Vec<Vec<u8>>, String> {
     Ok(accepted)
 }
 
-/// The lines of a secret that can be keys, which excludes comments and the frame of a PEM or JSON file.
+/// The lines of a secret that may be used as keys. A multi-line secret loses its comments, PEM boundaries and very short lines
+/// such as JSON braces.
 pub fn secret_lines(secret: &str) -> Vec<&str> {
     let mut lines: Vec<&str> = secret
         .lines()
@@ -174,7 +176,7 @@ pub fn is_hmac(secret: &str, body: &[u8], header: &str) -> bool {
     !secret.is_empty() && matches(&[secret.as_bytes().to_vec()], &[body], &given)
 }
 
-/// Compares signatures in constant time.
+/// Whether any `given` signature is the HMAC of `parts` under any of `keys`. The comparisons take constant time.
 fn matches(keys: &[Vec<u8>], parts: &[&[u8]], given: &[Vec<u8>]) -> bool {
     let mut found = false;
     for key in keys {

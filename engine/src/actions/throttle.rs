@@ -15,7 +15,8 @@ const SLOWEST: f64 = 0.2;
 const DOUBLED: Duration = Duration::from_secs(20);
 /// The limit is lifted after this long without a refusal.
 const LIFTED: Duration = Duration::from_secs(90);
-/// How much lost time is made up, because timers fire late.
+/// How late an attempt may start without delaying the following ones. Timers fire slightly late, which would otherwise lower
+/// the rate.
 const SLACK: Duration = Duration::from_millis(20);
 
 #[derive(Default)]
@@ -64,7 +65,7 @@ impl Throttle {
         }
     }
 
-    /// Takes back an attempt that sent nothing.
+    /// Returns the time slot of an attempt that sent nothing, so that the next attempt can start sooner.
     pub fn refund(&mut self, now: Instant) {
         if let Some(limit) = &mut self.limit {
             let used = limit.next.saturating_duration_since(limit.resumes);

@@ -12,8 +12,8 @@ const RENEW_BEFORE: Duration = Duration::from_secs(60);
 /// The pause after a failed token request. It doubles with each further failure.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(120);
-/// A 401 can also mean a missing scope, which no new token fixes, and providers lock out clients that request too many.
-/// So only this many rejected tokens are replaced within [`REPLACEMENT_WINDOW`].
+/// The most rejected tokens that are replaced within [`REPLACEMENT_WINDOW`]. A 401 can also mean a missing scope, which no new
+/// token fixes, and providers lock out clients that request too many tokens.
 const REPLACEMENTS: usize = 4;
 const REPLACEMENT_WINDOW: Duration = Duration::from_secs(600);
 
@@ -36,7 +36,7 @@ struct Token {
 pub(super) struct TokenCache {
     /// A hash of the client and secrets that the state belongs to.
     grant: Vec<u8>,
-    /// The `put_at` of the endpoint when it was last used.
+    /// When the endpoint was last saved, as of the latest request. A new value ends any pause after a failure.
     put_at: i64,
     token: Option<Token>,
     refresh_token: Option<String>,

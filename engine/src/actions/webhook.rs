@@ -25,7 +25,7 @@ use sojourn_journey::time::Time;
 use sojourn_journey::trace_parent::TraceParent;
 use std::time::Duration;
 
-/// Why an attempt failed, and what follows.
+/// Why an attempt failed, and how that affects its retry and the endpoint's health.
 struct Failed {
     error: String,
     /// Whether this uses up an attempt. It does not if the receiver reports that it is unavailable.
@@ -68,7 +68,8 @@ fn permanent(error: String, seen: EndpointHealth) -> Failed {
     }
 }
 
-/// The result of an attempt whose endpoint does not exist. Someone has to create it, so the action fails within minutes.
+/// The result of an attempt whose endpoint does not exist. Only a person can fix that, so the retries end after minutes rather
+/// than days.
 pub(super) fn no_endpoint(attempt: &Attempt) -> AttemptResult {
     let name = &attempt.action.to;
     let error =
@@ -200,7 +201,8 @@ fn answered(url: &str, status: http::StatusCode, text: &str, rest: Duration) -> 
             counts: true,
             rest,
             seen: if status.is_server_error() || status == S::REQUEST_TIMEOUT {
-                // Gateway errors affect every request, while other errors may concern only this one.
+                // Let `Retry-After` pause the whole endpoint only for gateway errors, which affect every request. Other errors
+                // may concern only this one.
                 let all = matches!(status, S::BAD_GATEWAY | S::GATEWAY_TIMEOUT);
                 EndpointHealth::Failing {
                     error: error.clone(),

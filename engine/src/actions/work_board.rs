@@ -16,8 +16,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::Notify;
 
-/// Extra time for a lease that is recorded in a handover. An extension during the handover is lost, so the lease must last
-/// until the worker's next extension.
+/// Extra time added to a lease when the shard is handed over. A worker's extension is lost if it arrives during the handover,
+/// so the lease must last until the following extension.
 const LEASE_GRACE: Span = Span::from_seconds(5);
 
 /// One call or task that is open.
@@ -25,9 +25,8 @@ const LEASE_GRACE: Span = Span::from_seconds(5);
 pub struct WorkItem {
     pub customer: CustomerKey,
     pub key: ExecutionKey,
-    /// Where the execution began, if it was adopted in a merge.
+    /// Where the execution began, if a merge moved it here from another customer record.
     pub origin: Option<Box<Origin>>,
-    /// The action's number.
     pub number: u64,
     /// The attempt's number, starting at 1.
     pub attempt: u32,
@@ -35,7 +34,7 @@ pub struct WorkItem {
     pub in_row: u32,
     /// A call or a task.
     pub kind: ActionKind,
-    /// The name of the call, or of the queue.
+    /// The call's name, or the name of the task's queue.
     pub to: String,
     /// A task's times, so that a list can be sorted without reading its customers.
     pub times: TaskTimes,
@@ -95,13 +94,13 @@ type CallQueue = (Arc<str>, String);
 #[derive(Default)]
 struct Inner {
     items: BTreeMap<u64, WorkItem>,
-    /// The items of each customer hash.
+    /// The keys in `items` that belong to each customer hash.
     of: HashMap<u64, Vec<u64>>,
     /// Unleased calls, oldest first.
     free: BTreeMap<CallQueue, BTreeSet<u64>>,
     /// Leased calls, ordered by when their leases expire.
     leased: BTreeSet<(Time, u64)>,
-    /// The leased calls whose lease expiry has been recorded as their due time.
+    /// The calls whose lease expiry has been stored as their due time, so that the lease survives a handover or merge.
     recorded: HashMap<u64, Time>,
     counter: u64,
 }
@@ -191,7 +190,6 @@ impl WorkBoard {
         self.customers.load(Ordering::Relaxed) > 0 && self.inner.lock().of.contains_key(&hash)
     }
 
-    /// Whether an item is on the board.
     pub(super) fn contains(&self, item: &WorkItem) -> bool {
         self.inner.lock().number_of(item).is_some()
     }
@@ -296,7 +294,7 @@ impl WorkBoard {
         leases
     }
 
-    /// Whether a call's due time is the recorded expiry of a lease on this board.
+    /// Whether `due` is only the stored expiry of the call's current lease, rather than the time of a retry.
     pub(super) fn is_recorded(&self, item: &WorkItem, due: Time) -> bool {
         let inner = self.inner.lock();
         let number = inner.number_of(item);
@@ -318,7 +316,7 @@ impl WorkBoard {
         self.customers.store(inner.of.len(), Ordering::Relaxed);
     }
 
-    /// Whether a worker has taken this call and its time is not up.
+    /// Whether an item is on the board but not available to workers: either a leased call or a task.
     pub(crate) fn is_leased(&self, item: &WorkItem) -> bool {
         let inner = self.inner.lock();
         let mut numbers = inner.of.get(&item.customer.hash).into_iter().flatten();
@@ -344,7 +342,7 @@ impl WorkBoard {
         self.inner.lock().leased.first().map(|(until, _)| *until)
     }
 
-    /// Removes and returns the calls whose leases have expired. They come back with their next attempt.
+    /// Removes and returns the calls whose leases have expired. The scheduler offers each call again as a new attempt.
     pub(super) fn expired(&self, now: Time) -> Vec<WorkItem> {
         let mut expired = Vec::new();
         if self.next_expiry().is_none_or(|until| until > now) {

@@ -124,7 +124,8 @@ impl Rows {
         self.rows[index].object(workspace, kind, name)
     }
 
-    /// A row about a principal, in the workspace given or else the one that it concerns. People appear only by ID.
+    /// Adds a row about a principal. If `place` is `None`, the row belongs to the service account's workspace or, for a person,
+    /// to the request's. People appear only by ID.
     fn about(&mut self, principal: &Principal, place: Option<&str>) -> &mut Row {
         let requested = self.start.workspace.clone();
         match &principal.account {
@@ -153,7 +154,7 @@ impl Rows {
                 self.about(principal, None).detail(detail).0.fields = fields;
             }
         }
-        // Each workspace sees the changes to its own grants, and no others.
+        // Changed grants get one row per workspace, so that no workspace's audit trail reveals another's grants.
         let grants = old.into_iter().chain(new).flat_map(|p| &p.grants);
         let places: BTreeSet<&str> = grants.map(|grant| grant.workspace.as_str()).collect();
         for place in places {
@@ -195,7 +196,7 @@ impl Rows {
     }
 }
 
-/// The fields that differ, apart from the grants and the times of the last login and code.
+/// The fields that differ, apart from the grants and the times of the last login and last one-time code.
 fn changed_fields(old: &Principal, new: &Principal) -> Vec<String> {
     use sojourn_proto::audit::changed_fields;
     let mut fields = changed_fields(old, new);

@@ -13,7 +13,7 @@ use sojourn_proto::audit::changed_fields;
 use sojourn_proto::stored::{self, catalog_change::Change, paths_change};
 use sojourn_proto::v1::{self, AuditRow};
 
-/// The value of `via` in rows for what the cluster did by itself.
+/// The value of `via` for changes that the cluster makes by itself, without a request.
 const SYSTEM: &str = "system";
 
 /// The rows for a change that is about to be applied to `state`.
@@ -323,7 +323,8 @@ fn secret<'a>(
     row.object(workspace, "secret", name).detail(detail)
 }
 
-/// A change of a single address shows its pseudonym, as the identifier `email` or `phone`.
+/// Describes a change to the suppression list. If it concerns a single address, the row carries that address's pseudonym,
+/// computed as for an `email` or `phone` identifier.
 fn suppressions<'a>(
     row: &'a mut Row,
     state: &CatalogState,

@@ -19,20 +19,20 @@ use std::sync::Arc;
 /// How long after a restore the catalog keeps the times of consent signals.
 const SIGNALS_KEPT: Span = Span::from_seconds(35 * 24 * 3_600);
 
-/// The logs that apply to one backup.
+/// The consent logs that apply when one backup is restored.
 #[derive(Default)]
 pub struct Logs {
     /// The time of the backup.
     pub backup_at: i64,
     /// The log of the cluster that made the backup.
     pub own: Vec<ConsentSpan>,
-    /// The logs of other clusters that restores connect to the backup's cluster. Any of them may be a test restore, so they
-    /// can add opt-outs but not lift them.
+    /// The logs of other clusters that are related to the backup's cluster through restores. Any of them may be only a test
+    /// restore, so their logs can add opt-outs but not lift them.
     pub related: Vec<Vec<ConsentSpan>>,
 }
 
 impl Logs {
-    /// The spans of all clusters.
+    /// All segments of the consent logs, from the backup's own cluster and from related clusters.
     pub fn spans(&self) -> impl Iterator<Item = &ConsentSpan> {
         self.own.iter().chain(self.related.iter().flatten())
     }
@@ -51,7 +51,7 @@ fn signal_hash(workspace: &str, signal: &v1::Signal) -> u64 {
     digest[..8].iter().fold(0, |n, b| n << 8 | u64::from(*b))
 }
 
-/// When a signal changed its customer's consent in the cluster that this one was restored from.
+/// For a consent signal that is resent after a restore, the time at which it occurred according to the original cluster.
 pub(crate) fn original_time(
     restored: &RestoredConsent,
     workspace: &str,
@@ -61,7 +61,7 @@ pub(crate) fn original_time(
     found.copied().map(Time)
 }
 
-/// Drops the times of signals once nobody resends them any more.
+/// Drops the original times of consent signals [`SIGNALS_KEPT`] after the restore, when no more resends are expected.
 pub(crate) fn expire_signals(restored: &mut Arc<RestoredConsent>, now: Time) {
     if !restored.signals.is_empty() && now.since(Time(restored.at)) > SIGNALS_KEPT {
         Arc::make_mut(restored).signals.clear();

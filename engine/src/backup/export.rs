@@ -1,5 +1,5 @@
-//! Exports a shard at a marked position as pages: the history up to its last checkpoint, that checkpoint, and the log
-//! up to the mark. Apply continues during the export.
+//! Exports a shard up to its *mark*, the log position chosen for the backup. The pages contain the history up to the last
+//! checkpoint, that checkpoint, and the log from there to the mark. The shard keeps applying entries during the export.
 
 use super::{hash_text, push_part};
 use crate::catalog::Catalog;
@@ -20,14 +20,15 @@ const PAGE_BYTES: usize = 1 << 20;
 /// zstd's fastest standard level, which leaves the CPU for signals.
 const LEVEL: i32 = 1;
 
-/// A marked snapshot, which a backup reads page by page.
+/// A snapshot of a shard or the catalog, which a backup reads page by page.
 pub struct Pages {
     history: Option<OutgoingHistory>,
     newest: [u64; 2],
     state: Box<dyn Iterator<Item = Result<Part, String>> + Send>,
 }
 
-/// The time for a backup. It must be confirmed, because it decides which older backups are deleted.
+/// The timestamp for a backup. Fails until the cluster has confirmed this node's clock, because the timestamp decides which
+/// older backups are deleted.
 fn confirmed_time() -> Result<i64, String> {
     let now = clock::confirmed().ok_or("this node's time is not confirmed yet")?;
     Ok(now.0)
@@ -141,7 +142,7 @@ impl Pages {
     /// The next page. Blocks.
     ///
     /// # Errors
-    /// Something stored cannot be read; no page may be asked for after that.
+    /// The history or state cannot be read. Do not call this again after an error.
     pub fn next_page(&mut self) -> Result<v1::ReadBackupResponse, String> {
         let is_history = self.history.is_some();
         let (mut page, mut ended) = (Vec::new(), false);
@@ -174,21 +175,23 @@ impl Pages {
     }
 }
 
-/// Pauses the shard's merges, and returns how many steps it has applied once no step is in flight.
+/// Pauses the shard's merges, waits briefly for any step in flight, and returns the number of merge steps applied so far.
 ///
-/// If every shard has the same number at its mark as it had here, and no shard was marked before all were paused, the
-/// marks contain exactly the steps that had been applied at one instant. The pause only makes that likely.
+/// A merge spans shards, so a backup must capture every shard at the same point in its merges. The caller pauses all shards
+/// before it snapshots any, and checks afterwards that no count has changed. That check is the guarantee; the pause only makes
+/// it likely to pass.
 pub async fn pause_merges(shard: &Shard) -> u64 {
     shard.context.merges.pause();
     let in_flight = shard.context.merges.last_step();
     if let Some(applied) = in_flight.and_then(|id| shard.context.pending.fate_of(id)) {
-        // The sender is dropped once the decision's outcome is known.
+        // The channel closes once the step's outcome is known, so the result does not matter.
         let _ = tokio::time::timeout(crate::limits::MERGE_PAUSE / 4, applied).await;
     }
     shard.context.state.lock().merge_steps
 }
 
-/// Ends the pause after the shard's mark, and returns how many steps it has applied.
+/// Resumes merges after the shard's backup position is fixed. Returns the number of merge steps applied, to compare with
+/// [`pause_merges`].
 pub fn resume_merges(shard: &Shard) -> u64 {
     let steps = shard.context.state.lock().merge_steps;
     shard.context.merges.resume();

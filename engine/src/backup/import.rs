@@ -71,7 +71,7 @@ pub fn take_catalog_pages(catalog: &mut CatalogDecoder, pages: &[u8]) -> Result<
     })
 }
 
-/// Stores the audit rows in the catalog's pages. The catalog's first checkpoint syncs them.
+/// Copies the audit rows from the catalog's pages into `history`. They are synced to disk by the catalog's first checkpoint.
 ///
 /// # Errors
 /// As [`take_pages`].
@@ -82,7 +82,7 @@ pub fn take_catalog_audit(history: &Store, pages: &[u8]) -> Result<(), String> {
     })
 }
 
-/// The signal types that the catalog's pages list as partly discarded.
+/// Reads from the catalog's pages which signal types had signals discarded instead of recorded.
 ///
 /// # Errors
 /// As [`take_pages`].

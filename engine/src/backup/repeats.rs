@@ -1,5 +1,5 @@
-//! Finds signals between customers that a restored cluster must resend. Shards are marked one after another, so a
-//! signal can be recorded as sent in one shard but be missing from the recipient's. It is resent with its original ID.
+//! Finds signals between customers that a restored cluster must resend. Shards are backed up one after another, so a signal can
+//! be recorded as sent in one shard but be missing from the recipient's. It is resent with its original ID.
 
 use crate::actions::attempt::Attempt;
 use crate::actions::signal;

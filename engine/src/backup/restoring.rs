@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 pub(crate) struct Restore<'a> {
     pub shards: &'a [(Arc<ShardMachine>, Position)],
-    /// The number of the latest decision.
+    /// The sequence number of the restore's latest decision.
     pub steps: u32,
 }
 
@@ -26,7 +26,8 @@ impl<'a> Restore<'a> {
         &self.shards[usize::from(shard_of(id.hash, self.shards.len() as u16).0)]
     }
 
-    /// A record or tombstone, and its packed form if it is evicted.
+    /// Reads a record or tombstone. If it has been evicted from memory, also returns its bucket's encoded bytes, which
+    /// [`Self::decide`] needs as `returned`.
     pub fn record(&self, id: RecordId) -> Result<(Option<CustomerState>, Option<Bytes>), String> {
         let found = read::bucket(&*self.shard(id).0, id.hash);
         let (bucket, packed) = found.map_err(|e| e.to_string())?;

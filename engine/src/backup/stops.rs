@@ -17,7 +17,7 @@ use sojourn_proto::v1::{self, RestoreInfo, SendingPause, WorkspaceState};
 /// Added to a hook's generation to give it a URL that no renewal has used.
 const UNUSED_GENERATION: u32 = 1 << 20;
 
-/// The stops in a catalog, without their log index.
+/// Extracts the state that a restore must not undo, such as pauses and revoked access. The caller fills in `index`.
 pub fn snapshot(state: &CatalogState) -> Stops {
     let pauses = state
         .sending
@@ -76,7 +76,8 @@ pub fn snapshot(state: &CatalogState) -> Stops {
     }
 }
 
-/// Applies later stops to a backup's catalog, and describes the changes in `info`.
+/// Applies pauses, revocations and other stops that are newer than the backup to its catalog, and describes the changes in
+/// `info`.
 pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
     pause(catalog, &stops, &mut info.carried);
     for later in stops.broadcasts {
@@ -106,7 +107,7 @@ pub fn apply(catalog: &mut Catalog, stops: Stops, info: &mut RestoreInfo) {
         access::restrict(catalog, later, info);
     }
     if !info.carried.is_empty() {
-        // The original cluster has reached this level, or it would not have recorded its stops.
+        // Raising the feature level is safe: the original cluster must have reached it, or it would not have recorded `stops`.
         catalog.level = catalog.level.max(Feature::CarriedStops.min_level());
     }
 }
@@ -199,7 +200,7 @@ fn keep_broadcast(all: &mut Vec<CatalogBroadcast>, later: CatalogBroadcast) -> O
         "broadcast {} in workspace {} {what}",
         later.name, later.workspace
     );
-    // The restored shards know only the backup's batch and counts.
+    // Keep the backup's batch number and drop the later counts, because the restored shards know nothing of later progress.
     let batch = known.map_or(0, |place| all.remove(place).batch);
     all.push(CatalogBroadcast {
         batch,

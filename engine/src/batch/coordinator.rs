@@ -1,5 +1,5 @@
-//! Advances batches on the catalog's owner: has the shards make their lists, and ends a batch once all have finished.
-//! Every step starts from the catalog and is safe to repeat, so a new owner simply continues.
+//! Advances batches on the catalog's owner: asks each shard to list its matching executions, and ends a batch once all have
+//! finished. Every step starts from the catalog and is safe to repeat, so a new owner simply continues.
 
 use super::recipients::Recipients;
 use crate::bugs::{self, Bug};
@@ -22,7 +22,7 @@ const PAUSE_WITHIN: Duration = Duration::from_secs(2);
 /// The maximum number of address assignments in one request.
 const CHOICES_PAGE: usize = 16_384;
 
-/// Prepares the new record of a batch from the committed catalog; `None` changes nothing.
+/// Computes a batch's updated record from the committed catalog, or returns `None` to leave it unchanged.
 pub type Update<'a> = &'a (dyn Fn(&CatalogState) -> Option<CatalogBatch> + Sync);
 
 /// The cluster, as the coordinator sees it.
@@ -92,7 +92,7 @@ async fn change(
     cluster.update(&update).await
 }
 
-/// Makes one attempt to list each batch that needs it. Returns false if any attempt failed.
+/// Makes one attempt to select the executions of each batch in the `Listing` state. Returns false if any attempt failed.
 pub async fn make_lists(cluster: &dyn Cluster) -> bool {
     let batches = cluster.catalog().batches.clone();
     let waiting: Vec<CatalogBatch> = batches.in_state(BatchState::Listing).cloned().collect();
@@ -103,18 +103,19 @@ pub async fn make_lists(cluster: &dyn Cluster) -> bool {
     succeeded
 }
 
-/// Makes one attempt to list a batch, and returns false if it failed. Concurrent attempts must share `turns`, because they
-/// pause the same merges and compete for the same space.
+/// Makes one attempt to select a batch's executions on all shards, and returns false if it failed. Concurrent attempts must
+/// share the lock `turns`, because they pause the same merges and count against the same size limit on each shard.
 pub async fn make_list(cluster: &dyn Cluster, mut batch: CatalogBatch, turns: &Mutex<()>) -> bool {
     let Err(why) = attempt(cluster, &mut batch, turns).await else {
         return true;
     };
-    // The note only informs, so failing to store it does not matter.
+    // The note is only a status message, so a failure to store it is ignored.
     drop(change(cluster, &batch, |batch, _| batch.note.clone_from(&why)).await);
     false
 }
 
-/// Has every shard list its executions at the same point in their merges, so that none is missed or listed twice.
+/// Asks every shard to list the batch's executions, then starts the batch. Merges move executions between shards, so they are
+/// paused meanwhile, and the attempt fails if one advances anyway. No execution is therefore missed or listed twice.
 async fn attempt(
     cluster: &dyn Cluster,
     batch: &mut CatalogBatch,
@@ -163,7 +164,7 @@ async fn attempt(
         let text = "a shard's lists would have too many executions; let other batches finish, cancel them or select fewer, then try again";
         is_full.then(|| text.to_owned())
     };
-    // Comparing addresses can take minutes, so other batches are listed meanwhile.
+    // Release the lock before deduplicating addresses, which can take minutes, so that other batches can be listed meanwhile.
     drop(turn);
     if failure.is_none() && enrolment_failure(batch, &cluster.catalog(), total).is_none() {
         for (shard, choices) in (0..).zip(cluster.choices(batch).await?) {
@@ -188,7 +189,8 @@ async fn attempt(
             end(batch, BatchState::Failed, now);
             batch.note = why;
         }
-        // Linking was turned on meanwhile, so the next attempt pauses merges.
+        // Identity linking was turned on during this attempt, which did not pause merges. Leave the batch in `Listing`, so that
+        // it is listed again.
         None if may_merge(state) && !paused => {}
         None => {
             batch.set_state(BatchState::Running);
@@ -218,7 +220,8 @@ fn enrolment_failure(batch: &CatalogBatch, state: &CatalogState, total: u64) -> 
     )
 }
 
-/// Explains that a list has more members than a ceiling or the cluster allows, if it does.
+/// Returns an error message if `members` exceeds the user's `at_most`, or the limit that applies until the cluster's upgrade is
+/// finished.
 pub fn excess(list: &str, members: u64, at_most: u64, level: u32) -> Option<String> {
     let why = match limits::BATCH_EXECUTIONS {
         most if members > most && !Feature::CompactBroadcasts.is_available_at(level) => {
@@ -230,7 +233,8 @@ pub fn excess(list: &str, members: u64, at_most: u64, level: u32) -> Option<Stri
     Some(format!("{list} has {members} members, {why}"))
 }
 
-/// Ends the batches whose lists all have their results. Returns whether any batch is still at work.
+/// Ends each batch that has a result for every listed execution on every shard. Returns whether any batch was running or being
+/// cancelled.
 pub async fn finish(cluster: &dyn Cluster) -> bool {
     let batches = cluster.catalog().batches.clone();
     let running = batches.in_state(BatchState::Running);

@@ -8,13 +8,13 @@ use sojourn_proto::v1::{BatchOutcome, BatchReason};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// The number of entries in each page except the last. Stored lists depend on it.
+/// The number of entries in each page except the last. This is part of the storage format, so it must not change.
 pub(super) const PAGE_ENTRIES: usize = 4_096;
 const ENTRY_BYTES: usize = 28;
-/// The size of an entry in a compact list, which stores only its record.
+/// The size of an entry in a compact list, which enrolments use. Such an entry is only the hash of the customer's record.
 const COMPACT_BYTES: usize = 8;
-/// A result is one byte, so a list keeps only this many different reasons. Results with further reasons are stored without a
-/// reason.
+/// The most distinct reasons in one list, because each result is stored as a one-byte index into them. Results with further
+/// reasons keep only their outcome.
 const REASONS: usize = 240;
 
 /// A listed execution. It is stored as four big-endian numbers.
@@ -26,7 +26,8 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// A member of an audience. They have no execution yet, so the ID only identifies their record.
+    /// The entry for an audience member who is to be enrolled. They have no execution yet, so the execution ID is a placeholder
+    /// that identifies their record.
     pub fn member(record: u64) -> Entry {
         let execution = ExecutionId {
             customer: record,
@@ -79,15 +80,15 @@ fn decode(mut bytes: &[u8]) -> Entry {
     }
 }
 
-/// One batch's list. Cloning does not copy its entries.
+/// The executions that one batch has selected on this shard, and their results so far. Cloning does not copy the entries.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct List {
-    /// Which scan made the list, and how long it will be.
+    /// The attempt and scan that produced the list, and its total length.
     pub head: BatchListHead,
     pages: Vec<Bytes>,
     results: Bytes,
     reasons: Vec<BatchReason>,
-    /// Who gets the email to each address; see [`super::once::choose`].
+    /// For a broadcast that goes to each address once, which records were chosen to receive it; see [`super::once::choose`].
     pub choices: Arc<BTreeSet<u64>>,
 }
 
@@ -132,7 +133,8 @@ impl List {
         }
     }
 
-    /// The index of a record's first entry, or of the next record's. Entries are sorted by record, as the scan found them.
+    /// The index of the first entry whose record hash is at least `record`. The scan produces entries in hash order, so this is
+    /// a binary search.
     fn seek(&self, record: u64) -> usize {
         let is_before = |bytes: &[u8]| decode(bytes).record < record;
         let page = self.pages.partition_point(|page| {
@@ -204,7 +206,7 @@ impl List {
         self.results = results.into();
     }
 
-    /// Counts results, and returns the index of their reason.
+    /// Adds `count` results to the total for a verdict, and returns the verdict's index in `reasons`.
     fn count(&mut self, mut verdict: BatchVerdict, count: u64) -> u8 {
         let find = |reasons: &[BatchReason], verdict: &BatchVerdict| {
             let mut known = reasons.iter();
@@ -231,7 +233,6 @@ impl List {
 pub struct Lists(BTreeMap<u64, List>);
 
 impl Lists {
-    /// A batch's list.
     pub fn get(&self, batch: u64) -> Option<&List> {
         self.0.get(&batch)
     }

@@ -1,6 +1,7 @@
-//! Keeps a shard's scans for members between the attempts to list a batch, because a scan can take longer than an attempt.
+//! Saves the progress of scans for audience members. A scan can outlast the coordinator's request, so the next request
+//! continues it.
 //!
-//! They are only in the owner's memory. A new owner starts again.
+//! Progress is kept only in the owner's memory, so a new owner starts from the beginning.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
@@ -29,8 +30,9 @@ struct Listing {
 }
 
 impl Listings {
-    /// Continues a batch's scan, and returns its records if it is complete. `scan` adds the records from a hash on, and
-    /// returns where it stopped. A complete scan is kept, because other shards may need further attempts.
+    /// Continues a batch's scan, and returns the members' record hashes once it is complete. `scan` appends the members from a
+    /// given hash onwards, and returns the hash at which to continue. A complete scan is kept, because the coordinator asks
+    /// again if another shard has not finished.
     pub(super) fn advance(
         &self,
         batch: u64,

@@ -1,7 +1,7 @@
 //! Finds the members of an audience on one shard, for the batches that enrol them.
 //!
 //! The scan is not a snapshot, and merges continue during it. Someone who is listed under two records still enters once,
-//! because their marks are merged with them.
+//! because a merge also combines the records' notes of which batches have processed them ([`super::mark`]).
 
 use super::list::Entry;
 use super::recipients::{Choice, Recipients};
@@ -18,9 +18,9 @@ use sojourn_journey::time::Time;
 use sojourn_proto::v1;
 use tokio::time::Instant;
 
-/// The buckets that are read between two checks of the deadline.
+/// How many customer hashes are scanned between deadline checks.
 const PAGE: usize = 1_024;
-/// The number of buckets between deadline checks when each member's history is read too.
+/// Like [`PAGE`], for a resend, which also reads each member's history.
 const HISTORY_PAGE: usize = 64;
 
 /// An audience's number of members on this shard; `None` until the shard has computed `revision`.

@@ -85,11 +85,11 @@ async fn wait_for_batch(context: &ShardContext, batch: u64, until: Instant) -> R
     Ok(())
 }
 
-/// The executions of frozen records.
+/// The executions that unfinished merges are moving out of this shard's records.
 fn moving(context: &ShardContext) -> Result<Vec<stored::MovingExecution>, ReadError> {
     let due: Vec<_> = {
         let state = context.state.lock();
-        // A frozen record is always due, which a slot shows without being unpacked.
+        // A record that is frozen for a merge is always due immediately. Filter by due time first, which needs no decoding.
         let slots = state.buckets.iter();
         let due = slots.filter(|(_, slot)| slot.next_due() == Some(Time(i64::MIN)));
         due.map(|(hash, slot)| (*hash, slot.clone())).collect()
@@ -107,7 +107,8 @@ fn moving(context: &ShardContext) -> Result<Vec<stored::MovingExecution>, ReadEr
     Ok(moving)
 }
 
-/// The size of a list, including the choices that it will get if its broadcast goes to each address once.
+/// The size of a list in bytes, including the address assignments that are added later if its broadcast goes to each address
+/// once.
 fn full_size(view: &View, batch: u64, head: &stored::BatchListHead) -> usize {
     let is_once = view.batches.get(batch).and_then(|batch| {
         let space = view.workspace(&batch.workspace)?;
@@ -178,7 +179,8 @@ async fn make_list(
         };
         commit(shard, batch, batch_step::Step::Page(page)).await?;
     }
-    // If the request is a repetition, the list is that of the first scan.
+    // Answer from the committed list rather than from this scan. If the request was repeated, only the first scan's pages were
+    // applied.
     match context.state.lock().batches.get(batch) {
         Some(list) if list.head.attempt == wanted.attempt && list.is_complete() => {
             Ok(BatchAnswer {
@@ -201,14 +203,16 @@ async fn select(
     let context = shard.context.clone();
     let selection = context.view().selections.get(&batch).cloned();
     let selection = selection.ok_or("its owner cannot read the batch")?;
-    // During a merge, several records have the same execution. All shards choose the same record to list it under.
+    // During a merge, several records can hold the same execution. Every shard builds this map from the same input, so the
+    // execution is listed under only one of them.
     let holders: HashMap<ExecutionId, u64> = moving
         .iter()
         .filter_map(|one| Some((one.execution.parse().ok()?, one.record)))
         .collect();
     let scan = move || {
         if let Operation::Enrol(enrol) = &selection.operation {
-            // Stopping early leaves time to answer, so that the batch's note says that it is making progress.
+            // Stop before the deadline, so that the coordinator gets "still being listed" for the batch's status rather than a
+            // timeout.
             let until = until.checked_sub(limits::DEADLINE).unwrap_or(until);
             let (view, space) = (context.view(), selection.workspace.as_str());
             let recipients = Recipients::of_batch(view.workspace_or_empty(space), enrol);
@@ -255,7 +259,8 @@ fn results(
         }
         let (bucket, _) = read::bucket(context, entry.record).map_err(|e| e.to_string())?;
         let record = bucket.iter().find(|c| c.workspace == batch.workspace);
-        // A customer who returns after an erasure is not connected with earlier results.
+        // If the customer was erased after the batch was created and has since returned, don't reveal that this result was
+        // theirs.
         let record = record.filter(|c| c.erased_at.is_none_or(|at| at.0 < batch.created_at));
         answer.results.push(v1::BatchResult {
             execution: match enrolment(batch) {

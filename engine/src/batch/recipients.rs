@@ -1,4 +1,5 @@
-//! Decides whom an enrolment or a broadcast is for. Reviews, lists, entries and the check before sending all ask here.
+//! Decides who receives an enrolment or a broadcast. The review, the batch's scan, the entry into the journey and the check
+//! before sending all use these rules.
 
 use super::once;
 use crate::catalog::WorkspaceView;
@@ -47,7 +48,6 @@ impl<'a> From<&'a BroadcastContent> for Recipients<'a> {
 }
 
 impl<'a> Recipients<'a> {
-    /// The recipients of a broadcast.
     pub fn of(broadcast: &'a CatalogBroadcast) -> Self {
         broadcast
             .content
@@ -156,7 +156,8 @@ impl<'a> Recipients<'a> {
             .is_listed)
     }
 
-    /// A resend lists the customers who got the original, and have reacted neither to it nor to any resend of the same email.
+    /// Decides from a customer's message events whether they get a resend. They do if the original was delivered, and they have
+    /// reacted neither to it nor to any resend of the same email.
     fn by_messages(self, space: &WorkspaceView, events: Vec<MessageEvent>) -> Choice {
         let (messages, original) = (fold(events), journey_name(self.resend_of));
         let first = first_send(space, self.resend_of);
@@ -181,7 +182,8 @@ impl<'a> Recipients<'a> {
     }
 }
 
-/// Like [`all_events`], but it blocks, and does not wake a customer who has only one record.
+/// A blocking version of [`all_events`]. For a customer with only one record, it reads history directly instead of starting
+/// their actor.
 fn stored_events(
     shard: &ShardContext,
     hash: u64,

@@ -11,7 +11,8 @@ const NOTE: &str = "the batch was paused because the cluster was restored";
 /// Returns the batches of the restored catalog, given the lists of all restored shards.
 pub fn pause(stored: Option<CatalogBatches>, shards: &[Lists]) -> Option<CatalogBatches> {
     let mut stored = stored.unwrap_or_default();
-    // Customers may have marks of a batch that the catalog lacks, so its number must not be given again.
+    // A shard may know a batch that the restored catalog lacks. Never reuse its number, or the customers that it processed
+    // would look as if the new batch had processed them too.
     let listed = shards.iter().flat_map(Lists::iter);
     stored.last = listed.map(|(batch, _)| batch).fold(stored.last, u64::max);
     for batch in stored.batches.iter_mut().filter(|b| !b.results_dropped) {

@@ -19,22 +19,22 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-/// The most commands that are sent beyond the committed position.
+/// The most commands that are sent before their results are committed.
 const PAGE: usize = 256;
 /// The most commands of one list that are in flight.
 const IN_FLIGHT: usize = 32;
-/// A page holds about this much time's worth of commands, so that progress shows at low rates.
+/// Results are committed about this often, so that progress is visible even at low rates.
 const PAGE_TIME: Duration = Duration::from_secs(1);
 /// Commands that are due within this time are sent together. They then share a log entry, which costs a cluster several
 /// times as much as a command does.
 const TICK: Duration = Duration::from_millis(250);
 /// The most commands that are sent together, because a signal for the same shard waits behind them.
 const GROUP: u32 = 16;
-/// How much lost time is made up for by sending faster.
+/// The longest delay that the runner makes up for by sending faster than the batch's rate.
 const CATCH_UP: Duration = Duration::from_millis(500);
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 
-/// What a list needs next.
+/// The next step for one batch's list: send more commands, or delete the list.
 enum Task<'a> {
     Send(&'a CatalogBatch),
     Drop,
@@ -81,7 +81,7 @@ pub(crate) async fn run(shard: &Shard) {
     }
 }
 
-/// Works on one list until it needs nothing more for now.
+/// Processes one batch's list until it is finished, paused or deleted.
 async fn work(shard: &Shard, number: u64) {
     // Commit an empty entry as a barrier. Results from this node's earlier leadership are applied before it, so their
     // commands are not sent again.
@@ -107,7 +107,8 @@ async fn work(shard: &Shard, number: u64) {
     }
 }
 
-/// Commits a step. After a timeout the step may still be applied, so nothing else may be done in its place.
+/// Retries a step until it is committed. A proposal that timed out may still be applied, so moving on to a different step would
+/// be unsafe.
 async fn insist(shard: &Shard, number: u64, step: batch_step::Step) {
     let mut pauses = Pauses::up_to(LONGEST_PAUSE);
     while commit(shard, number, step.clone()).await.is_err() {
@@ -160,15 +161,16 @@ impl Schedule {
     }
 }
 
-/// Sends the commands after the list's position, and returns the results up to the first that was interrupted.
+/// Sends the next page of commands, and returns their results in order. If the batch's state or rate changes meanwhile, the
+/// results end before the first interrupted command.
 async fn send_page(
     shard: &Shard,
     batch: &CatalogBatch,
     list: &List,
     schedule: &mut Schedule,
 ) -> stored::BatchResults {
-    // After a cancellation, records only report whether they have already applied a command. An earlier owner may have
-    // sent a whole page.
+    // A cancelled batch still sends one full page, because an earlier owner may have sent it without committing the results.
+    // Customers no longer apply the command, and only report whether they already have.
     let is_cancelled = batch.state() == BatchState::Cancelling;
     let times = match is_cancelled {
         true => vec![Instant::now(); PAGE],
@@ -191,7 +193,7 @@ async fn send_page(
     }
 }
 
-/// Waits until a time, and returns false as soon as the batch has another state or rate.
+/// Waits until `until` and returns true, or returns false as soon as the batch's state or rate changes.
 async fn wait_unless_changed(shard: &Shard, batch: &CatalogBatch, until: Instant) -> bool {
     let mut views = shard.context.decides_with();
     loop {
@@ -257,8 +259,8 @@ async fn send(
     None
 }
 
-/// Asks the record that had the execution when it was listed. There is no timeout, because a request that is still
-/// queued could otherwise overtake its repetition.
+/// Sends a command to the record that had the execution when it was listed. There is no timeout, because a request that timed
+/// out could still be queued, and would race with its own retry.
 async fn ask_listed_record(shard: &Shard, workspace: &str, hash: u64, item: &Arc<Input>) -> Reply {
     if shard.history_full() {
         return Reply::Link(Answer::Busy);

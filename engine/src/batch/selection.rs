@@ -29,7 +29,7 @@ pub const SOURCE: &str = "batch";
 pub enum Operation {
     /// A command to the execution.
     Command(CommandKind),
-    /// A signal to its customer.
+    /// A signal to the execution's customer.
     Signal(batch_operation::Signal),
     /// An entry into a journey. The batch lists an audience's [`super::members`] instead of executions.
     Enrol(batch_operation::Enrol),
@@ -74,7 +74,7 @@ pub fn signal(batch: u64, signal: &batch_operation::Signal, to: v1::Identifier) 
 pub struct Snapshot(Vec<(u64, Slot)>);
 
 impl Snapshot {
-    /// Copies only pointers, so it is quick enough to run under the shard's lock.
+    /// Takes a snapshot. This copies only pointers, so it is quick enough to run under the shard's lock.
     pub fn of(state: &ShardState) -> Snapshot {
         let slots = state.buckets.iter();
         let present = slots.filter(|(_, slot)| !matches!(slot, Slot::Evicted(..)));
@@ -82,7 +82,7 @@ impl Snapshot {
     }
 }
 
-/// A batch in the form that decisions use.
+/// A batch's parsed operation and filter.
 #[derive(Debug)]
 pub struct Selection {
     pub operation: Operation,
@@ -123,8 +123,8 @@ impl Selection {
         })
     }
 
-    /// Explains why the batch does not apply to an execution; `None` if it does. `visited`, `moved` and `batches` are not
-    /// tested, because an execution that has matched them always will.
+    /// Explains why the batch does not apply to an execution; `None` if it does. The filters `visited`, `moved` and `batches`
+    /// are not tested, because an execution that has matched them always will.
     pub fn excludes(
         &self,
         view: &View,
@@ -194,7 +194,8 @@ impl Selection {
         self.criteria.needs_stages() || !self.criteria.wire.batches.is_empty()
     }
 
-    /// Whether an execution meets `visited`, `moved` and `batches`. `record` is the hash of the customer's record. This blocks.
+    /// Whether an execution matches the filters `visited`, `moved` and `batches`. `record` is the hash of the customer's
+    /// record. This blocks.
     ///
     /// # Errors
     /// The execution's history cannot be read.

@@ -25,7 +25,8 @@ pub fn normalize(text: &str) -> Result<String, String> {
     })
 }
 
-/// The addresses in a recipient, which may be a list or have a label. A push token or user ID has none.
+/// The email addresses and phone numbers found in a recipient field, which may hold a list or a display name. A push token or
+/// user ID yields none.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Recipients {
     /// The normal form of each address.
@@ -40,7 +41,8 @@ impl Recipients {
         let mut found = Recipients::default();
         let whole = normalize(text).ok();
         let is_one = whole.is_some() && text.matches('@').count() < 2;
-        // JSON escapes the white space that an import has left after a number.
+        // Imported numbers often end in white space, which appears as an escape sequence in JSON. Turn it back into white
+        // space.
         let text = text
             .replace("\\n", "\n")
             .replace("\\r", " ")

@@ -58,7 +58,7 @@ impl<T, R> Batcher<T, R> {
     /// Queues a request and waits for its response. Spawns `serve` unless the queue is already being served.
     ///
     /// # Errors
-    /// As for [`Unanswered`].
+    /// The queue is full, or no response arrived by `until`.
     pub async fn submit<F: Future<Output = ()> + Send + 'static>(
         &self,
         request: T,
@@ -114,7 +114,8 @@ impl<T, R> Backlog<T, R> {
         queue.is_served
     }
 
-    /// Takes the oldest requests until their weight reaches `limit`. Requests without a weight stay in the queue.
+    /// Takes the oldest requests until their weight reaches `limit`. Requests for which `weigh` returns `None` stay in the
+    /// queue.
     pub fn take(
         &self,
         limit: usize,

@@ -64,7 +64,7 @@ pub(crate) fn operation_name(batch: &CatalogBatch) -> &'static str {
     }
 }
 
-/// Ends a batch. A batch that ends before its lists are complete has no results.
+/// Ends a batch. If the shards have not finished selecting its executions, it has no results.
 pub(crate) fn end(batch: &mut CatalogBatch, state: BatchState, at: Time) {
     batch.set_state(state);
     batch.ended_at = Some(at.0);
@@ -139,7 +139,7 @@ impl Batches {
         self.last
     }
 
-    /// Checks that no unfinished batch names a version, or with version 0 the journey.
+    /// Checks that a journey version can be deleted. Version 0 stands for the whole journey.
     ///
     /// # Errors
     /// An unfinished batch uses the version or journey.
@@ -178,7 +178,8 @@ impl Batches {
             *in_workspace += 1;
             kept += 1;
             if !batch.results_dropped {
-                // A batch whose results can never be kept does not displace other batches' results.
+                // A batch that exceeds the limit by itself loses its results anyway, so don't let it evict older batches'
+                // results.
                 let is_too_large = batch.total() > limits::BATCH_EXECUTIONS;
                 results += if is_too_large { 0 } else { batch.total() };
                 if is_too_large || results > limits::BATCH_EXECUTIONS {

@@ -128,7 +128,7 @@ impl CatalogState {
 
 fn copy_progress(broadcast: &mut CatalogBroadcast, batch: &CatalogBatch) {
     if batch.state() == BatchState::Failed {
-        // No member has entered yet, so resuming starts a new batch.
+        // A batch can fail only before it enrols anyone, so forget it. Resuming the broadcast starts a new batch.
         broadcast.set_state(BroadcastState::Paused);
         broadcast.note.clone_from(&batch.note);
         (broadcast.needs_attention, broadcast.batch) = (true, 0);
@@ -215,7 +215,7 @@ impl BroadcastStep {
     /// Returns the change to the broadcast and its batch, or `None` if there is nothing to change.
     ///
     /// # Errors
-    /// The broadcast has ended, or its list is longer than a new ceiling.
+    /// The broadcast has ended, or it has already selected more recipients than the new maximum.
     pub fn apply(
         self,
         old: &CatalogBroadcast,
@@ -318,8 +318,8 @@ fn batch_of(broadcast: &CatalogBroadcast, now: Time) -> CatalogBatch {
 
 /// Pauses the unfinished broadcasts of a restored catalog, whose batches have just been paused.
 ///
-/// A backup's shards are older than its catalog, so they may still have members or emails of a broadcast that has ended.
-/// That work was already done before the restore.
+/// A backup's shards are older than its catalog, so they may still have members or emails of a broadcast that has ended. The
+/// original cluster has already handled those, so such a broadcast is closed and its batch is cancelled.
 pub fn restore(
     broadcasts: &mut [CatalogBroadcast],
     batches: &mut Option<CatalogBatches>,

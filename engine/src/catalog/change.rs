@@ -44,7 +44,8 @@ pub struct Catalog {
     hook_data: hook_data::Queue,
     newest: watch::Sender<Arc<View>>,
     level: ClusterLevel,
-    /// Whether this node's time is confirmed. It is not set while a new cluster writes its first entries.
+    /// Whether the cluster has confirmed this node's clock. This is unset, and changes don't wait, while a new cluster writes
+    /// its first entries.
     time_confirmed: std::sync::OnceLock<watch::Receiver<bool>>,
     secret_keys: std::sync::OnceLock<KeySource>,
 }
@@ -131,7 +132,7 @@ impl Catalog {
         proposed.map(|_| ()).map_err(not_owner)
     }
 
-    /// From now on, changes wait until this node's time is confirmed, because they are stamped with it.
+    /// Makes later changes wait until the cluster has confirmed this node's clock, because they are timestamped with it.
     pub fn require_confirmed_time(&self, confirmed: watch::Receiver<bool>) {
         self.time_confirmed.get_or_init(|| confirmed);
     }
@@ -148,7 +149,7 @@ impl Catalog {
         }
     }
 
-    /// The newest view.
+    /// The newest compiled view, or the private copy's view during a dry run.
     pub fn newest(&self) -> Arc<View> {
         match rehearsal::current() {
             Some(rehearsal) => rehearsal.view(),
@@ -161,7 +162,7 @@ impl Catalog {
         self.newest.subscribe()
     }
 
-    /// The whole state, as this node has it.
+    /// This replica's applied state, or the private copy during a dry run.
     pub fn state(&self) -> Arc<CatalogState> {
         match rehearsal::current() {
             Some(rehearsal) => rehearsal.state(),
@@ -184,7 +185,7 @@ impl Catalog {
         Rehearsal::run(self.state(), view, future).await
     }
 
-    /// This replica's latest changes to the suppression list. Apply waits while the guard is held.
+    /// This replica's latest changes to the suppression list. Holding the guard blocks the replica from applying log entries.
     pub fn list_journal(&self) -> parking_lot::MutexGuard<'_, ListJournal> {
         self.machine.list_journal.lock()
     }
@@ -204,7 +205,6 @@ impl Catalog {
         &self.level
     }
 
-    /// The Raft group.
     pub fn group(&self) -> &Group {
         &self.group
     }
@@ -286,8 +286,8 @@ impl Catalog {
         self.state().texts(kind).clone()
     }
 
-    /// Prepares a change that views don't contain, proposes it and waits until it is applied here. `prepare` returns `None`
-    /// if there is nothing to change.
+    /// Like [`Catalog::change`], but returns once the change is applied on this node, without waiting for a new [`View`]. Use
+    /// it for data that views don't contain. `prepare` returns `None` if there is nothing to change.
     ///
     /// # Errors
     /// As for [`ChangeError`].
@@ -338,7 +338,7 @@ impl Catalog {
         self.secret_keys.get().unwrap_or(&NONE)
     }
 
-    /// Reads the secrets of a workspace, or with `*` those of login providers.
+    /// A reader for a workspace's secrets. Pass `*` for cluster-wide secrets, such as those of login providers.
     pub fn secrets(&self, workspace: &str) -> SecretReader {
         let stored = self.state().secrets.clone();
         SecretReader::new(workspace, stored, self.secret_keys().clone())
@@ -364,7 +364,8 @@ impl Catalog {
         self.state().paths.clone()
     }
 
-    /// Returns the change's index in the catalog's log, or `None` if there was nothing to change.
+    /// Prepares a change from the committed state, proposes it and waits until it is applied. Returns its log index, or `None`
+    /// if there was nothing to change.
     async fn agree(
         &self,
         actor: &str,
@@ -378,7 +379,8 @@ impl Catalog {
             };
             return Box::pin(rehearsal.apply(change, actor)).await.map(Some);
         }
-        // A closure's type is named after the function that defines it, so each operation gets a lane of its own.
+        // Each kind of operation waits in its own queue, so that a flood of one kind cannot starve the others. The closure's
+        // type name identifies the kind, because it includes the function that defines it.
         let lane = std::any::type_name_of_val(&prepare);
         let turn = tokio::time::timeout_at(until, self.turns.take(lane)).await;
         let turn = turn.map_err(|_| ChangeError::Busy)?;
@@ -400,7 +402,8 @@ impl Catalog {
         turn: Turn,
     ) -> Result<u64, ChangeError> {
         let rows = self.audit_rows(&self.state(), &change);
-        // Keep the turn even if the caller gives up, because the next change is prepared from this one's result.
+        // Commit in a separate task, so that `turn` is held even if the caller gives up. The next change must not be prepared
+        // until this one's outcome is known.
         let committing = tokio::spawn(self.commit(change, actor, rows, turn));
         match tokio::time::timeout_at(until, committing).await {
             Ok(Ok(committed)) => committed,
@@ -422,8 +425,9 @@ impl Catalog {
         }
     }
 
-    /// Proposes an entry, ends the turn once it is applied, and returns its index. Losing leadership also ends the turn: the
-    /// next owner's barrier ensures that this entry is applied or lost before any later change.
+    /// Proposes an entry, and returns its index once it is applied. `turn`, the exclusive right to propose, is released then,
+    /// or when this node loses leadership. The latter is safe because the next owner's barrier ensures that this entry is
+    /// applied or lost before any later change.
     fn commit(
         &self,
         change: stored::catalog_change::Change,

@@ -118,7 +118,7 @@ impl ClusterState {
                 node.id, self.last_node
             ));
         }
-        // An earlier join from the same address was never completed.
+        // A node that is still joining from the same address is left over from a failed join, so remove it.
         let gone: Vec<NodeId> = self
             .nodes
             .values()
@@ -183,7 +183,7 @@ impl ClusterState {
         let (Some(mut change), Some(layout)) = (begin.change, begin.layout) else {
             return Err("the change names no layout".into());
         };
-        // A change that affects only nodes keeps the layout.
+        // The layout's version rises by one, or stays the same if the change affects only nodes.
         let now = self.layout.as_ref().map_or(0, |l| l.version);
         if layout.version != now && layout.version != now + 1 {
             return Err(format!(
@@ -312,7 +312,7 @@ mod tests {
             from,
             ..state(v1::ChangeState::Cancelled)
         };
-        // The change was resumed after the groups were inspected.
+        // The change is resumed at index 7, so a cancellation that was planned at index 6 is stale.
         cluster
             .progress(7, 0, state(v1::ChangeState::Running))
             .expect("resumed");

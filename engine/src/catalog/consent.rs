@@ -22,14 +22,15 @@ use std::collections::BTreeSet;
 /// The name under which a workspace's contact policy is stored.
 pub const POLICY: &str = "contact";
 
-/// Whether an entry, shown with its readable address, applies to a customer. Explicit consent overrides an older opt-out of
-/// the address that it was given for, but no other reason.
+/// Whether a suppression applies to a customer. `entry` must have its plain address, not the hashed form. Explicit consent
+/// overrides an older opt-out of the address that it was given for, but never a bounce, complaint or manual entry.
 pub fn is_in_force(entry: &Suppression, customer: &Customer) -> bool {
     entry.reason() != SuppressionReason::Unsubscribed
         || !(consent_after(customer, entry.at) && consent_covers(customer, &entry.address))
 }
 
-/// When the customer gave explicit consent, if it is certainly theirs and they have not opted out since.
+/// When the customer gave explicit consent; `None` if they have opted out since, or if a later merge leaves it unclear who gave
+/// it.
 pub fn consented_at(customer: &Customer) -> Option<i64> {
     let at = consent::resubscribed_at(customer)?;
     let stands = consent::unsubscribed_at(customer).is_none()
@@ -43,7 +44,8 @@ fn consent_after(customer: &Customer, time: i64) -> bool {
     let Some(at) = consent::resubscribed_at(customer).filter(is_later) else {
         return false;
     };
-    // If two identified customers have been merged since, the consent may have come from either of them.
+    // Ignore the consent if two identified customers were merged after it was given, because it may have come from either of
+    // them.
     let is_repeated = |name: &str| customer.owned().filter(|i| i.name == name).count() > 1;
     let mut later = customer.links.linked.iter().filter(|link| link.at > at);
     !later.any(|link| {
@@ -77,7 +79,8 @@ pub fn addresses_of(customer: &Customer, name: &str) -> BTreeSet<String> {
 }
 
 impl CatalogState {
-    /// The form in which a workspace adds an address to its list.
+    /// Normalises an address for the suppression list. A national phone number gets the workspace's calling code if that is
+    /// unambiguous.
     ///
     /// # Errors
     /// The text is not exactly one email address or phone number.
@@ -102,7 +105,8 @@ impl CatalogState {
             return false;
         }
         let mut forms = BTreeSet::from([listed.to_owned()]);
-        // Treat a bare number as international, because trying every calling code would stall the catalog during an import.
+        // Assume that a number without a `+` already includes its calling code, because trying every calling code would stall
+        // the catalog during an import.
         if let Some(Phone::International(digits) | Phone::Bare(digits)) = Phone::read(listed) {
             forms.extend(dialling::forms(&Phone::International(digits), None));
         }

@@ -10,16 +10,16 @@ use sojourn_proto::stored::{CatalogEntryCap, EntryReservation};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// A workspace, a journey and the counter of one of its entry rules.
+/// (workspace, journey, the name of an entry rule's counter).
 type Key = (String, String, String);
 
-/// The tickets of all capped rules.
+/// The places taken under every entry rule that has a cap.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct EntryCaps(BTreeMap<Key, Counter>);
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Counter {
-    /// The tickets that hold a place. They are shared, so that cloning the catalog does not copy them.
+    /// One ticket for each execution that holds a place. The `Arc` keeps cloning the catalog cheap.
     tickets: Arc<BTreeSet<u64>>,
     /// When the counter is dropped. Only the daily counters of `per_day` expire.
     expires: Option<Time>,
@@ -36,7 +36,8 @@ pub struct DailyEntries {
     pub per_day: u32,
     /// The places taken today, in all versions. The rule is full if this has reached `per_day`.
     pub taken: usize,
-    /// Whether the rule has turned someone away today. Raising `per_day` does not clear it, because they are not retried.
+    /// Whether the rule has refused a customer today. Raising `per_day` does not clear this, because refused entries are not
+    /// retried.
     pub has_refused: bool,
 }
 
@@ -69,7 +70,8 @@ impl EntryCaps {
         daily.collect()
     }
 
-    /// The result of a reservation that needs no log entry. Places are never released, so even a stale replica answers correctly.
+    /// Whether a reservation is granted, if the current state already determines that; `None` if it must go through the log.
+    /// Places are never released, so even a stale replica answers correctly.
     pub fn known_result(&self, wanted: &EntryReservation) -> Option<bool> {
         let (workspace, journey) = (&wanted.workspace, &wanted.journey);
         // If the rule's total cap (`at_most`) is full, leave the decision to that cap's reservation, which comes next. The
@@ -83,7 +85,7 @@ impl EntryCaps {
         if counter.tickets.contains(&wanted.ticket) {
             return Some(true);
         }
-        // A day's first refusal goes through the log, which records it.
+        // Return `None` for a day's first refusal, so that it goes through the log and sets `has_refused`.
         let is_recorded = wanted.daily.is_none() || counter.has_refused;
         (counter.tickets.len() >= wanted.at_most as usize && is_recorded).then_some(false)
     }

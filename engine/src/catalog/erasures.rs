@@ -1,4 +1,4 @@
-//! The receipts of erasures, and the backup locations that must learn of them.
+//! The receipts of erasures, and the backup locations where each must be recorded so that a restore repeats it.
 
 mod index;
 mod open;
@@ -29,7 +29,7 @@ pub struct Erasures {
     erased_until: Arc<BTreeMap<String, i64>>,
     /// Where backups were stored, oldest first.
     pub locations: Vec<String>,
-    /// The first cluster in the line of restores that led to this one; empty if this is the first.
+    /// The original cluster from which this one descends through restores; empty if this cluster is the original.
     pub origin: String,
 }
 
@@ -38,7 +38,8 @@ pub fn is_recorded(erasure: &Erasure) -> bool {
     erasure.confirmed_at > 0 || erasure.locations.iter().all(|l| l.recorded_at > 0)
 }
 
-/// Reduces a batch to the customer who has the record at `place`. Any other erasure is of one person already.
+/// Narrows a batch erasure of inactive customers to the one customer who owns `records[place]`. Other erasures are returned
+/// unchanged.
 fn narrow(mut erasure: Erasure, place: usize) -> Erasure {
     let (mut records, mut addresses) = (0..0, 0..0);
     for (own_records, own_addresses) in erasure.record_counts.iter().zip(&erasure.address_counts) {
@@ -108,7 +109,8 @@ impl Erasures {
             .find(|erasure| erasure.workspace == workspace && erasure.request_id == request_id)
     }
 
-    /// The erasures of a record, newest first. A batch has only the records and addresses of that record's customer.
+    /// The erasures of a record, newest first. A batch erasure is narrowed to the records and addresses of that record's
+    /// customer.
     pub fn of_record(&self, id: &str) -> impl Iterator<Item = Erasure> {
         self.find(Term::Record(id), AFTER_ALL_IDS)
             .filter_map(move |erasure| {
@@ -195,7 +197,8 @@ impl Erasures {
         }
     }
 
-    /// Records a backup. Erasures from before the backup are already stored at its location, and later erasures have yet to be.
+    /// Remembers a backup's location. Erasures that finished before the backup count as recorded there, and later erasures are
+    /// marked as still to be recorded there.
     pub(super) fn backed_up(&mut self, backup: &BackupInfo) {
         self.locations.retain(|place| *place != backup.place);
         self.locations.push(backup.place.clone());
@@ -239,7 +242,7 @@ impl Erasures {
         Box::new(pieces.chain([rest.encode_to_vec()]))
     }
 
-    /// Adds a part of the stored form.
+    /// Merges in one decoded fragment of the stored erasures.
     pub(super) fn extend(&mut self, part: stored::CatalogErasures) {
         for erasure in part.erasures {
             self.put(erasure);
@@ -251,7 +254,8 @@ impl Erasures {
     }
 }
 
-/// The readable entries of a workspace whose hashed address is among `addresses`, each with its hashed form.
+/// Finds the unhashed suppressions whose address hashes to one of `addresses`. Each is paired with the anonymised entry that
+/// should replace it.
 pub fn readable_entries(
     workspace: &str,
     list: &Suppressions,

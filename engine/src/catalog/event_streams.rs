@@ -1,4 +1,4 @@
-//! Event streams and their cursors. Decisions depend only on whether a workspace has any.
+//! Event streams and their cursors. Advancing a cursor does not affect decisions, so it does not rebuild the catalog's view.
 
 use super::revised::{Revised, Save, Stored};
 use sojourn_proto::stored::{CatalogEventStream, EventStreamAdvance, EventStreamChange};

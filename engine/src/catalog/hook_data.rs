@@ -1,7 +1,8 @@
-//! What hooks remember between requests: whose [`records`] they have seen, and the [`events`] that they could not deliver.
+//! The state that hooks keep between requests: which customer each of the sender's [`records`] (such as an order) belongs to,
+//! and the [`events`] that could not be delivered.
 //!
-//! All of it is bounded in number, size and age, and apply enforces the bounds. `docs/decisions/0026-hook-records.md`
-//! explains why it is in the catalog.
+//! The state machine limits this data by number, size and age. `docs/decisions/0026-hook-records.md` explains why it is in the
+//! catalog.
 
 mod erase;
 mod events;
@@ -20,13 +21,14 @@ use sojourn_proto::stored::{self, KeptEvent, RecordLink};
 use std::collections::BTreeMap;
 
 const DAY: i64 = 86_400_000_000;
-/// The maximum number of records across all hooks.
+/// The maximum number of external records, such as orders, that all hooks remember together.
 pub const RECORDS: usize = if cfg!(test) { 8 } else { 500_000 };
-/// How long a record is remembered after its last link.
+/// How long an external record is remembered after it was last linked to a customer.
 const RECORD_AGE: i64 = 400 * DAY;
-/// How long an event waits for its record's customer.
+/// How long an event waits for the hook to learn which customer its external record belongs to.
 const WAITING_AGE: i64 = 3 * DAY;
-/// How long the events about a shared record wait after its last link, in microseconds.
+/// How long events about a record with several customers wait after its latest link, in case more links follow. In
+/// microseconds.
 const SETTLING: i64 = 2_000_000;
 /// How long a dropped event is kept.
 const DROPPED_AGE: i64 = 30 * DAY;
@@ -36,7 +38,7 @@ const LIST_ENTRIES: usize = if cfg!(test) { 4 } else { 10_000 };
 const LIST_BYTES: usize = 16 << 20;
 /// The maximum size of all hooks' waiting events together. The same limit applies to their dropped events.
 const ALL_LIST_BYTES: usize = 64 << 20;
-/// The most records and events of one hook that a log entry expires, so that apply stays quick.
+/// The most records and events that applying one log entry expires for each hook, which keeps the state machine responsive.
 const EXPIRED_AT_ONCE: usize = 2_000;
 
 /// The data of all hooks, by workspace and name. Cloning is cheap.
@@ -47,9 +49,9 @@ pub struct HookData(BTreeMap<(String, String), OfHook>);
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct OfHook {
     records: Records,
-    /// The events that wait for their record's customer.
+    /// Events about an external record, such as an order, that are waiting until its customer is known.
     pub waiting: EventList,
-    /// The events that can be replayed.
+    /// Events that could not be delivered, which a user can replay.
     pub dropped: EventList,
     last_number: u64,
 }
@@ -81,7 +83,7 @@ impl OfHook {
     fn change(&mut self, change: stored::HookDataChange, at: i64, erasures: &Erasures) {
         for mut record in change.links {
             for link in &mut record.links {
-                // The customer may have been erased between the link's signal and this entry.
+                // Don't store the customer's key if they were erased after the signal that reported this link.
                 let id = RecordId::of_stored(&change.workspace, link.customer.as_ref()).to_string();
                 if erasures
                     .of_record(&id)
@@ -190,7 +192,6 @@ impl OfHook {
 }
 
 impl HookData {
-    /// The data of one hook.
     pub fn get(&self, workspace: &str, hook: &str) -> Option<&OfHook> {
         self.0.get(&(workspace.to_owned(), hook.to_owned()))
     }

@@ -1,4 +1,4 @@
-//! Each workspace's identity settings. Decisions depend on them, so a change moves the catalog's position.
+//! Converts a workspace's identity settings to and from their protobuf form.
 
 use crate::convert::value::{identifier_from, identifier_to};
 use sojourn_journey::linking::Settings;

@@ -39,7 +39,8 @@ use tokio::sync::watch;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CatalogState {
-    /// The log index of the last change that decisions depend on.
+    /// The log index of the last change that affects how shards decide on signals and timers. Views are rebuilt only when this
+    /// advances.
     pub position: u64,
     /// The cluster's ID, shard count and format; `None` until this node has applied them.
     pub bootstrap: Option<stored::Bootstrap>,
@@ -51,13 +52,12 @@ pub struct CatalogState {
     pub cluster: ClusterState,
     /// Drafts of journeys, which do not affect decisions.
     pub drafts: Texts,
-    /// The end of the catalog's audit chain, once it has a row. The rows are in the history.
+    /// The hash and number of the catalog's latest audit row, if it has one. The rows themselves are in the history store.
     pub audit: Option<stored::AuditChain>,
     /// The console's saved views, which do not affect decisions.
     pub views: Views,
     /// Display names for signal types.
     pub titles: Titles,
-    /// Path definitions.
     pub paths: PathDefinitions,
     pub paths_drafts: Texts,
     pub dashboards: Texts,
@@ -77,7 +77,7 @@ pub struct CatalogState {
     pub audiences: Texts,
     /// When the cluster last resumed after a restore.
     pub resumed: Option<stored::Resumed>,
-    /// When the cluster adopted the corrected rules for reading values.
+    /// When an upgrade switched the cluster from `Rules::Earlier` to `Rules::Current` for interpreting values in expressions.
     pub corrected: Option<stored::Resumed>,
     /// Hooks, and the cluster's key.
     pub hooks: Hooks,
@@ -95,7 +95,7 @@ pub struct CatalogState {
     pub alerts: Alerts,
     /// The receipts of erasures.
     pub erasures: Erasures,
-    /// The retention period and the restriction of downloads.
+    /// Each workspace's retention periods and download restriction.
     pub privacy_settings: Texts,
     /// Pauses of outgoing messages.
     pub sending: SendingPauses,
@@ -139,20 +139,19 @@ pub struct CatalogMachine {
     restoring: Mutex<CheckpointReader>,
     /// Counts the chunks read from checkpoints, which shows whether loading is making progress.
     pub loaded_chunks: AtomicU64,
-    /// Holds a second copy of the catalog, for a node that loses its checkpoints.
+    /// The node's history store, which holds the audit rows and a second copy of the catalog in case the checkpoints are lost.
     pub(super) history: Arc<Store>,
     /// The latest changes to the suppression list, for the consent log that is stored with the backups.
     pub(super) list_journal: Mutex<ListJournal>,
-    /// The position of the last change.
+    /// Publishes [`CatalogState::position`].
     pub position: watch::Sender<u64>,
-    /// Watches the nodes, the layout and the membership change in progress.
+    /// Publishes the nodes, the layout and the membership change in progress.
     pub cluster: watch::Sender<Arc<ClusterState>>,
-    /// The access state, whenever it changes.
+    /// Publishes the access state whenever it changes.
     pub access: watch::Sender<Arc<AccessState>>,
 }
 
 impl CatalogMachine {
-    /// An empty catalog.
     pub fn new(history: Arc<Store>) -> Self {
         CatalogMachine {
             state: Mutex::default(),

@@ -17,7 +17,7 @@ pub(super) type Entry<'a> = (&'a [u8], &'a [u8]);
 
 type Branch = Vec<Arc<Leaf>>;
 
-/// The map. No branch or leaf is empty.
+/// A copy-on-write B-tree of fixed depth. No branch or leaf is empty.
 #[derive(Clone, Default)]
 pub(super) struct PackedMap {
     root: Arc<Vec<Arc<Branch>>>,

@@ -12,10 +12,10 @@ use xxhash_rust::xxh3::Xxh3;
 /// How many bytes are hashed at a time.
 const HASH_BYTES: usize = 64 << 10;
 
-/// The stored form of the catalog, with its two large collections kept packed.
+/// The stored form of the catalog. Suppressions and erasures can number millions, so they stay in their compact in-memory form.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CatalogParts {
-    /// Everything else. Its fields `suppressions` and `erasures` are empty.
+    /// The catalog without its suppressions and erasures.
     pub rest: stored::Catalog,
     pub suppressions: Suppressions,
     pub erasures: Erasures,

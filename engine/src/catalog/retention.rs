@@ -2,12 +2,11 @@
 
 use super::CatalogState;
 
-/// The setting that erases inactive customers.
+/// The name of the setting for how long inactive customers are kept.
 pub const CUSTOMERS: &str = "retention";
-/// The setting that deletes old history.
+/// The name of the setting for how long history is kept.
 pub const HISTORY: &str = "history retention";
 
-/// A retention period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Period {
     pub days: u32,
@@ -18,7 +17,8 @@ pub struct Period {
 }
 
 impl Period {
-    /// The period that is in force. A restore pauses it: the backup may predate a correction, and lacks recent activity.
+    /// The retention period in force. After a restore there is none until the setting is saved again, because the backup may
+    /// hold a period that was later corrected, and lacks recent activity that would keep customers from being erased.
     pub fn of(state: &CatalogState, workspace: &str, setting: &str) -> Option<Period> {
         let resumed = state.resumed.map_or(0, |resumed| resumed.position);
         let is_suspended = state.cluster.restored.as_ref().is_some_and(|r| r.suspended);
@@ -26,7 +26,7 @@ impl Period {
             .filter(|period| period.revision > resumed && !is_suspended)
     }
 
-    /// The period, even if it is paused.
+    /// The saved period, even if a restore has suspended it.
     pub fn saved(state: &CatalogState, workspace: &str, setting: &str) -> Option<Period> {
         let saved = state.privacy_settings.get(workspace, setting)?;
         Some(Period {

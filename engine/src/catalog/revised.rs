@@ -1,5 +1,5 @@
-//! Shared items with revisions: drafts, templates and saved views. Decisions do not depend on them. Each save names the
-//! revision that it was based on, which prevents lost updates.
+//! Catalog items with revisions, such as drafts, templates, audiences and saved views. Each save names the revision that it was
+//! based on, which prevents lost updates.
 
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{CatalogDraft, CatalogView, DraftChange};
@@ -23,7 +23,6 @@ macro_rules! text_kinds {
         }
 
         impl TextKind {
-            /// Every kind.
             pub const ALL: &[TextKind] = &[$(TextKind::$kind),+];
         }
     };
@@ -34,7 +33,6 @@ text_kinds! {
     JourneyDraft,
     /// At most one draft per path definition.
     PathsDraft,
-    /// Dashboards.
     Dashboard,
     /// The email schedules of dashboards, each under its dashboard's name.
     DashboardSchedule,
@@ -48,7 +46,7 @@ text_kinds! {
     Integration,
     /// Audiences. Unlike the other texts, they affect decisions, and so are part of the view.
     Audience,
-    /// The retention period and the restriction of downloads.
+    /// Retention periods and the download restriction.
     PrivacySetting,
 }
 
@@ -71,9 +69,9 @@ impl TextKind {
 
 /// A stored item with a revision.
 pub trait Stored: Clone {
-    /// Its workspace and its name.
+    /// The item's workspace and name.
     fn key(&self) -> Key;
-    /// Changes with every save.
+    /// The log index of the item's last save.
     fn revision(&self) -> u64;
     /// Stamps the item with the details of a save, whose log index is its revision.
     fn saved(self, key: Key, revision: u64, at: i64, actor: String) -> Self;
@@ -160,7 +158,6 @@ impl<T: Stored> Revised<T> {
             .map(|(_, one)| one)
     }
 
-    /// The items of all workspaces.
     pub fn all(&self) -> impl Iterator<Item = &Arc<T>> {
         self.0.values()
     }
@@ -170,7 +167,7 @@ impl<T: Stored> Revised<T> {
         self.0.keys().map(|key| key.0.as_str())
     }
 
-    /// Changes nothing if the revision is not the expected one.
+    /// Saves or deletes an item. Fails without changing anything if its revision is not the expected one.
     pub(super) fn change(
         &mut self,
         index: u64,
@@ -200,7 +197,8 @@ impl<T: Stored> Revised<T> {
         Ok(())
     }
 
-    /// Adds or replaces an item as it is. Simulations, whose catalog has no log, need this.
+    /// Adds or replaces an item without checking or changing its revision. This is public for simulations, whose catalog has no
+    /// log.
     pub fn put(&mut self, item: T) {
         Arc::make_mut(&mut self.0).insert(item.key(), Arc::new(item));
     }
@@ -225,7 +223,8 @@ impl<T: Stored> Revised<T> {
 }
 
 impl Texts {
-    /// Adds to a change the earlier revisions that it asks to keep, so that the log does not have to carry them.
+    /// Attaches up to `keep_earlier` previous revisions to the text being saved. They are taken from the current state, so the
+    /// log entry need not contain them.
     pub(super) fn with_history(&self, mut change: DraftChange) -> Save<CatalogDraft> {
         let replaced = self.get(&change.workspace, &change.journey);
         if let (Some(new), Some(replaced)) = (&mut change.save, replaced) {

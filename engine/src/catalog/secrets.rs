@@ -21,7 +21,6 @@ impl StoredSecrets {
             .take_while(move |secret| secret.workspace == workspace)
     }
 
-    /// The secrets of all workspaces.
     pub fn all(&self) -> impl Iterator<Item = &CatalogSecret> {
         self.0.values()
     }

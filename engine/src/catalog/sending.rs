@@ -1,7 +1,7 @@
 //! The pauses of outgoing messages. Each has a scope, which is a workspace or the whole cluster.
 //!
-//! A discard can start only during a pause, and the pause cannot end until the discard has finished. No message that a
-//! discard covers can therefore be sent by a concurrent resume.
+//! Waiting messages can be discarded only during a pause, and the pause cannot end until the discard has finished. A concurrent
+//! resume therefore cannot send a message that is being discarded.
 
 use crate::access::EVERYWHERE;
 use sojourn_proto::stored::{SendingChange, sending_change::Step};
@@ -19,7 +19,7 @@ pub fn covers(scope: &str, workspace: &str) -> bool {
     scope == EVERYWHERE || scope == workspace
 }
 
-/// A scope's name in messages.
+/// Names a pause's scope for users, as "the cluster" or "workspace NAME".
 pub fn describe(scope: &str) -> String {
     match scope {
         EVERYWHERE => "the cluster".to_owned(),
@@ -27,7 +27,7 @@ pub fn describe(scope: &str) -> String {
     }
 }
 
-/// The discard that is in progress during a pause.
+/// The unfinished discard of waiting messages under this pause, if there is one.
 pub fn running_discard(pause: &SendingPause) -> Option<&MessageDiscard> {
     pause.discard.as_ref().filter(|discard| !discard.finished)
 }

@@ -23,8 +23,9 @@ pub fn departures(before: &Principal, after: Option<&Principal>) -> Vec<Departur
         .collect()
 }
 
-/// Adds the departures that follow from a change. A deleted account leaves every workspace, but someone who was only invited
-/// leaves just the one that removes them.
+/// Adds to `change` a record of each workspace that a person loses access to. Deleting someone who has logged in or was
+/// disabled counts as leaving every workspace. For someone who was only invited, the record names no workspace, so it blocks no
+/// messages by itself.
 pub fn add_departures(state: &AccessState, change: &mut AccessChange) {
     let deleted = change.delete_principals.iter().map(|id| (*id, None));
     let changed = change.put_principals.iter().map(|one| (one.id, Some(one)));
@@ -78,7 +79,8 @@ impl CatalogState {
             }
             Some(person) if person.grants.iter().any(|grant| covers(&grant.workspace)) => false,
             Some(person) if person.grants.is_empty() => true,
-            // Below feature level 10, only the audit trail's names show who was deleted.
+            // Deletions before feature level 10 recorded no departure, so fall back on the deleted names that are kept for the
+            // audit trail.
             None if own_departures().next().is_none() => {
                 access.former().iter().any(|one| is_theirs(&one.name))
             }

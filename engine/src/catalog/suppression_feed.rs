@@ -57,7 +57,7 @@ impl SuppressionFeed {
         self.0.insert(&key(change), &change.encode_to_vec());
     }
 
-    /// A stream's changes after a number.
+    /// A stream's changes with a sequence number greater than `number`, in order.
     pub fn after<'a>(
         &'a self,
         workspace: &str,
@@ -140,7 +140,8 @@ impl SuppressionFeed {
         key.starts_with(&prefix).then(|| unpack(value))
     }
 
-    /// Removes the changes that a stream can no longer read. The newest change keeps its number, but not its address.
+    /// Removes a stream's changes that are older than `STREAM_KEPT`. If that leaves none, the newest stays without its address,
+    /// so that sequence numbers don't restart.
     pub(super) fn expire(&mut self, workspace: &str, stream: &str, now: i64) {
         let last = self.last(workspace, stream);
         self.remove_while(workspace, stream, |old| old.at < now - STREAM_KEPT.0);

@@ -11,7 +11,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
-/// An address, the number of a reason, and a topic. Entries are listed in this order.
+/// A suppression's address, reason code and topic, which is also the list's sort order.
 pub type EntryKey = (String, i32, String);
 
 /// The bytes of a key between its address and its topic: a zero, and the reason.
@@ -22,7 +22,8 @@ pub fn entry_key(entry: &Suppression) -> EntryKey {
     (entry.address.clone(), entry.reason, entry.topic.clone())
 }
 
-/// The lists of all workspaces. Cloning is cheap. Empty lists are dropped, as they are by a checkpoint.
+/// The suppression lists of all workspaces. Cloning is cheap. Empty lists are removed, so that the state is the same after a
+/// round trip through a checkpoint.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Suppressions(Arc<BTreeMap<String, List>>);
 
@@ -41,7 +42,7 @@ struct List {
     choices: usize,
 }
 
-/// Keys sort like [`EntryKey`]. A zero ends the address, so any zero within it is escaped.
+/// Encodes an [`EntryKey`] as bytes with the same sort order. A zero byte ends the address, so any zero within it is escaped.
 fn key_of(address: &str, reason: i32, topic: &str) -> Vec<u8> {
     let address = address.replace('\x01', "\x01b").replace('\0', "\x01a");
     [
@@ -176,7 +177,7 @@ impl Suppressions {
         self.listed_as(workspace, address).chain(hashed)
     }
 
-    /// The readable entries whose address has this [hashed form](hashed_address).
+    /// The entries that are stored with a plain address whose [hash](hashed_address) is `hashed`.
     pub fn readable(&self, workspace: &str, hashed: &str) -> impl Iterator<Item = Suppression> {
         let (list, prefix) = (self.list(workspace), fingerprint(hashed));
         let keys = list.by_hash.ascending(&prefix);

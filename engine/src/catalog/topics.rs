@@ -1,7 +1,8 @@
 //! People's choices of topics, which are entries of the suppression list.
 //!
-//! An opt-out is listed under the person's address, and under a hash of each of the customer's identifiers. The latter entries
-//! follow the customer through merges and changes of address. They have reasons of their own, and the API never lists them.
+//! An opt-out is listed under the person's address, and under a hash of each of the customer's identifiers. The entries under
+//! identifiers follow the customer through merges and changes of address. They use the reason codes [`LEFT`] and [`JOINED`],
+//! and the API never lists them.
 
 use super::CatalogState;
 use super::consent::addresses_of;
@@ -25,7 +26,7 @@ pub fn is_choice(reason: i32) -> bool {
     matches!(reason, LEFT | JOINED)
 }
 
-/// The text under which a record's choices are listed.
+/// The hash that takes the place of an address in the suppression list entries for a customer record's own choices.
 pub fn choice_key(workspace: &str, record: RecordId) -> String {
     hashed_address(workspace, &format!("customer {record}"))
 }
@@ -58,7 +59,7 @@ impl Subscriber {
         self.identifiers.iter().map(key).collect()
     }
 
-    /// The request for this person's choices.
+    /// Builds the API request for this person's topic subscriptions.
     pub fn request(&self, workspace: &str) -> GetTopicsRequest {
         GetTopicsRequest {
             workspace: workspace.to_owned(),
@@ -77,7 +78,8 @@ impl CatalogState {
             .collect()
     }
 
-    /// A person's standing on each of the policy's topics, followed by any other topics that they have left.
+    /// Whether a person is subscribed to each of the policy's topics, followed by any other topics that they have unsubscribed
+    /// from.
     pub fn topic_choices(
         &self,
         workspace: &str,

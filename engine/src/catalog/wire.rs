@@ -40,7 +40,7 @@ pub(super) fn field_len(number: u32, length: usize) -> usize {
 /// The extent of an encoded field.
 pub(super) struct Field {
     pub number: u32,
-    /// The offset of its body.
+    /// The offset at which the field's payload starts.
     pub body: usize,
     /// The offset of the next field.
     pub end: usize,

@@ -1,6 +1,6 @@
 //! Workspace records, and the usage that nodes report against their quotas.
 //!
-//! A workspace that other data names exists even without a record, and then has the default settings.
+//! A workspace also exists without a record if a journey or other definition belongs to it. It then has the default settings.
 
 use super::machine::CatalogState;
 use super::revised::TextKind;
@@ -46,7 +46,6 @@ fn allows(workspace: &Workspace, origin: &str) -> bool {
 }
 
 impl Workspaces {
-    /// A workspace's record.
     pub fn get(&self, name: &str) -> Option<&Workspace> {
         self.records.get(name)
     }
@@ -93,7 +92,7 @@ impl Workspaces {
         }
     }
 
-    /// Applies a node's report. The first report of a later day starts that day.
+    /// Applies a node's usage report. A report for a later day replaces the stored day, and one for an earlier day is ignored.
     pub(super) fn report(&mut self, report: UsageReport) {
         for reported in report.workspaces {
             let usage = self.usage.entry(reported.workspace.clone()).or_default();
@@ -120,7 +119,7 @@ impl Workspaces {
 /// Replaces a process's totals. The list is ordered by the arrival of each process's latest report.
 fn replace(processes: &mut Vec<ProcessUsage>, mut new: ProcessUsage) {
     if let Some(place) = processes.iter().position(|p| p.process == new.process) {
-        // A report that timed out may be applied after its successor.
+        // Keep the higher totals, because a report whose proposal timed out may be applied after a newer one.
         let old = processes.remove(place);
         new.moves = new.moves.max(old.moves);
         new.actions = new.actions.max(old.actions);

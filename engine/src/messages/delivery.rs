@@ -16,7 +16,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_journey::value::Value;
 use sojourn_proto::v1::MessageEvent;
 
-/// The characters of a subject that are recorded.
+/// The maximum number of characters of a subject that are recorded.
 pub(super) const SUBJECT_CHARS: usize = 200;
 
 /// The details of a sent email. History stores them as JSON, so fields may be added but never changed.
@@ -95,8 +95,9 @@ fn reported<'a>(record: &'a CustomerState, input: &Input) -> Option<(&'a Executi
     is_email.then(|| (execution, *action, result.to_json()))
 }
 
-/// The `email.sent` signal for a result, if a condition started to ask about that type after the relay accepted the email.
-/// The condition may already have been filled from a history that lacked the result.
+/// Builds the `email.sent` signal for a sent email that raised none, if a condition has started to use that signal type since
+/// the relay accepted the email. The condition may have been backfilled from history before this result was recorded, and would
+/// then miss the email.
 pub(crate) fn missed_signal(
     workspace: &WorkspaceView,
     record: &CustomerState,

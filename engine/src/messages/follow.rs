@@ -37,7 +37,8 @@ use std::sync::Arc;
 use tokio::runtime::Handle;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Follows the messages of one record. The default follows only emails, and knows only the classes that were recorded.
+/// Derives message events from one customer record's decisions, in order. The default has no shard, so it ignores webhooks and
+/// calls, and cannot look up a message class that was not recorded.
 #[derive(Default)]
 pub(crate) struct Follower<'a> {
     shard: Option<&'a ShardContext>,
@@ -79,7 +80,7 @@ impl<'a> Follower<'a> {
         )
     }
 
-    /// Takes the record's next decision, and returns its events.
+    /// Processes the record's next decision, and returns the message events that it contains.
     pub fn add(&mut self, decision: &Decision) -> Result<Vec<MessageEvent>, Unreadable> {
         let workspace = decision.workspace.as_str();
         match &decision.cause {
@@ -135,14 +136,16 @@ impl<'a> Follower<'a> {
         Ok(std::mem::take(&mut self.events))
     }
 
-    /// Whether an event sends the customer an email that has no `email.sent` signal. This needs every decision to be added.
+    /// Whether `event` is the sending of a customer email for which no `email.sent` signal was raised. Call this only after all
+    /// decisions have been added.
     pub fn lacks_signal(&self, event: &MessageEvent) -> bool {
         event.kind() == Kind::Sent
             && is_customer_email(event)
             && !self.signalled.contains(&event.email)
     }
 
-    /// Continues with an execution whose earlier events are in another record, or have expired.
+    /// Loads the pending and failed messages from an execution's state. This is needed when its earlier events are in another
+    /// record's history, or have expired.
     fn take_over(&mut self, workspace: &str, execution: &Execution) {
         let id = execution.id(workspace);
         self.versions.insert(id, execution.version);
@@ -228,7 +231,8 @@ impl<'a> Follower<'a> {
                 if *new_key {
                     identify(message, idempotency_key(id, event.number, action));
                 }
-                // An action that could not be rendered has no recipient, and a new action replaces it.
+                // An action that could not be rendered has no recipient. Retrying it creates a new action with its own
+                // `Waiting` event, so add none here.
                 if !action.to.is_empty() {
                     self.events.push(occurs(message, Kind::Waiting, ""));
                 }
@@ -288,7 +292,8 @@ impl<'a> Follower<'a> {
         Some(())
     }
 
-    /// Takes a signal, which may be about an email. Its ID then starts with the email's idempotency key.
+    /// Records any reaction to an email, such as an open or a complaint, that a signal reports. The ID of such a signal starts
+    /// with the email's idempotency key.
     fn add_signal(&mut self, decision: &Decision, signal: &v1::Signal) {
         let suffix = match signal.r#type.as_str() {
             kind if kind != FEEDBACK && signal.source != OWN_SOURCE => return,
@@ -324,7 +329,7 @@ impl<'a> Follower<'a> {
             if !applies || !self.reactions.insert((email, kind)) {
                 continue;
             }
-            // After a merge, the email may have been sent by another record.
+            // After a merge, the email may be in another record's history. In that case, describe it from the signal's data.
             let message = self
                 .sent
                 .get(&email)
@@ -355,7 +360,8 @@ fn identify(message: &mut MessageEvent, key: String) {
     (message.email, message.id) = (xxh3_64(key.as_bytes()), key);
 }
 
-/// Visits the decisions of a hash that have message events, within a range of log indexes or until `visit` returns `false`. Blocks.
+/// Replays a customer's history, and calls `visit` for each decision within `indexes` that has message events. Stops early if
+/// `visit` returns false. Blocks.
 pub(crate) fn replay(
     shard: &ShardContext,
     (workspace, hash): (&str, u64),
@@ -374,7 +380,8 @@ pub(crate) fn replay(
         if !indexes.contains(&record.index) {
             return Ok(true);
         }
-        // Tracking links carry no address. After a merge, only the record that sent the email may know it.
+        // Tracking links carry no address. If another record sent the email before a merge, look up the address in that
+        // record's history.
         for event in &mut events {
             if let Some(customer) = &follower.merged
                 && matches!(
@@ -413,7 +420,8 @@ pub(crate) fn may_have_events(decision: &Decision) -> bool {
         || matches!(&decision.cause, Cause::Signal(sent) if sent.r#type == FEEDBACK || sent.r#type == UNSUBSCRIBED_SIGNAL)
 }
 
-/// Decodes a decision, unless it cannot affect any event. The paths are field numbers of `stored.Decision` and its messages.
+/// Decodes a decision, or returns `None` if a cheap scan of its bytes shows that it cannot affect any message event. The
+/// constants below are paths of protobuf field numbers within `stored.Decision`.
 pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
     const EVENTS: [u32; 2] = [9, 5];
     const SIGNAL_TYPE: [u32; 3] = [7, 1, 3];
@@ -447,10 +455,10 @@ pub(crate) fn decode(decision: &[u8]) -> Result<Option<Decision>, Unreadable> {
         .transpose()
 }
 
-/// A test of an encoded message or text.
+/// A predicate on the bytes of a protobuf field.
 type Test<'a> = &'a dyn Fn(&[u8]) -> Result<bool, Unreadable>;
 
-/// Whether any message or text at a path of field numbers passes a test.
+/// Whether `test` accepts any nested protobuf field at this path of field numbers.
 fn any(message: &[u8], path: &[u32], test: Test<'_>) -> Result<bool, Unreadable> {
     let Some((wanted, rest)) = path.split_first() else {
         return test(message);

@@ -1,4 +1,4 @@
-//! What this node has used of each workspace's quotas, and what it has learned of the other nodes.
+//! Tracks each workspace's quota usage: this node's own counts, and the totals that other nodes have reported.
 
 use super::{Daily, is_future_day};
 use crate::clock::trust::TOLERANCE;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// How long a node's reported signal rate counts, in case the node has stopped.
+/// A node's reported signal rate is ignored after this long, because the node may have stopped.
 const RATE_EXPIRY: Span = Span::from_seconds(10);
 
 /// The meters of this node, by workspace.
@@ -27,7 +27,7 @@ pub struct Meters {
 /// One workspace's usage.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Used {
-    /// Moves today.
+    /// Stage transitions today.
     pub moves: u64,
     /// Actions today.
     pub actions: u64,
@@ -35,7 +35,6 @@ pub struct Used {
     pub signals_per_second: u64,
 }
 
-/// One workspace's meter.
 #[derive(Debug)]
 pub struct Meter {
     counts: Mutex<Counts>,
@@ -44,7 +43,8 @@ pub struct Meter {
 
 #[derive(Debug, Default)]
 struct Counts {
-    /// The day that is being counted. Only a corrected clock moves it back, so a change of time zone cannot repeat a day.
+    /// The day being counted, as YYYYMMDD. It moves back only when a wrong clock is corrected, so changing the time zone cannot
+    /// reset a day's quota twice.
     day: u32,
     own: Used,
     /// This process's usage as the catalog has it.
@@ -61,7 +61,7 @@ struct Counts {
     paid_at: i128,
     /// The limit that `paid_at` was calculated with.
     rate_limit: u64,
-    /// When signals were last offered. If the time goes back, `paid_at` no longer applies.
+    /// The time of the last call to `admit`. If the clock jumps back from it, `paid_at` is reset.
     offered_at: Time,
 }
 
@@ -137,7 +137,7 @@ impl Meters {
         UsageReport { workspaces }
     }
 
-    /// Takes in the latest reports of all nodes.
+    /// Updates the meters from the latest usage reports of all nodes.
     pub fn learn(&self, cluster: &UsageReport, now: Time) {
         for usage in &cluster.workspaces {
             if is_future_day(usage.day, now) {
@@ -206,8 +206,9 @@ impl Meter {
         self.counts.lock().reserved_moves -= 1;
     }
 
-    /// A leaky bucket that holds one second of signals. A batch may overfill it, and later signals then wait longer. This
-    /// node may use whatever the others leave of the limit, and at least an equal share.
+    /// Admits `count` signals, or returns how long to wait. This is a leaky bucket that holds one second of signals; a batch
+    /// may overfill it, and later signals then wait longer. This node's rate is whatever the other nodes leave unused of
+    /// `limit`, but at least an equal share.
     pub(super) fn admit(
         &self,
         today: u32,

@@ -20,11 +20,11 @@ pub enum KeySource {
     /// The node has no keys.
     #[default]
     None,
-    /// In a file.
+    /// The key file named in the configuration.
     File(PathBuf),
-    /// In an environment variable.
+    /// The environment variable named in the configuration.
     Env(String),
-    /// In this file of the data directory, once it exists. The configuration names no keys.
+    /// The default key file in the data directory, which may not exist yet. It is used if the configuration names no keys.
     Own(PathBuf),
 }
 
@@ -78,7 +78,7 @@ impl KeySource {
     /// Reads the keys. Call this for each use, so that they can be rotated without a restart.
     ///
     /// # Errors
-    /// There are none, or they cannot be read.
+    /// No keys are configured, or they cannot be read.
     pub fn load(&self) -> Result<Keyring, String> {
         let text = match self {
             KeySource::Own(path) if path.exists() => {

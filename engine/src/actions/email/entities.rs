@@ -2,9 +2,9 @@
 
 use pulldown_cmark::{Event, Parser};
 
-/// What the numbers 128 to 159 mean: HTML reads them as Windows-1252.
+/// The characters for the references `&#128;` to `&#159;`, which HTML reads as Windows-1252.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
-/// The references that escaping produces, which are too common to start a parser for.
+/// The most common named references. They are looked up here to avoid starting the Markdown parser for each one.
 const ESCAPES: [(&str, char); 4] = [("amp", '&'), ("lt", '<'), ("gt", '>'), ("quot", '"')];
 
 /// Decodes a text or an attribute's value. As in browsers, `&copy=1` in a URL is not a reference.
@@ -26,7 +26,8 @@ pub(super) fn decode(text: &str) -> String {
     decoded
 }
 
-/// The reference at the start of `text`, which follows an `&`, and the text after it.
+/// Decodes the character reference at the start of `text`, whose `&` has already been consumed. Also returns the remaining
+/// text.
 pub(in crate::actions) fn reference(text: &str) -> Option<(String, &str)> {
     let (characters, rest) = numeric(text).or_else(|| named(text))?;
     Some((characters, rest.strip_prefix(';').unwrap_or(rest)))
@@ -62,14 +63,14 @@ fn named(text: &str) -> Option<(String, &str)> {
     if let Some((_, character)) = ESCAPES.iter().find(|(escape, _)| *escape == name) {
         return Some((character.to_string(), rest));
     }
-    // The Markdown parser has the table of HTML's names.
+    // Let the Markdown parser decode the reference, because it already has HTML's table of named references.
     let reference = format!("&{name};");
     let texts = Parser::new(&reference).filter_map(|event| match event {
         Event::Text(text) => Some(text.into_string()),
         _ => None,
     });
     let characters: String = texts.collect();
-    // Only the oldest names may omit the semicolon.
+    // HTML lets only its legacy references, for `&<>"` and Latin-1, omit the semicolon.
     let is_legacy = |c: char| "&<>\"".contains(c) || ('\u{A0}'..='\u{FF}').contains(&c);
     let complete = rest.starts_with(';') || characters.chars().all(is_legacy);
     (characters != reference && complete).then_some((characters, rest))

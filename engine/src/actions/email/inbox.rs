@@ -24,7 +24,7 @@ struct Contents {
     bytes: usize,
 }
 
-/// A message that arrives now. Its id is the start of its `Message-ID`.
+/// Creates an inbox message that is received now. Its ID is the start of its `Message-ID`.
 pub(super) fn message(message_id: &str, email: Email) -> InboxMessage {
     InboxMessage {
         id: message_id.chars().take(12).collect(),
@@ -77,7 +77,7 @@ impl Inbox {
         contents.bytes = contents.messages.iter().map(|m| m.1.encoded_len()).sum();
     }
 
-    /// One whole message.
+    /// Finds a message by ID, including its body.
     pub fn get(&self, workspace: &str, id: &str) -> Option<InboxMessage> {
         let contents = self.contents.lock();
         let mut messages = contents.messages.iter().rev();

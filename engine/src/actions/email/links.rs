@@ -22,7 +22,7 @@ pub const PREVIEW_PATH: &str = "/mail/preview";
 pub const PREFERENCES_QUERY: &str = "view=preferences";
 /// The key in [`MailLink::about`] that holds when the message was sent.
 const SENT_AT: &str = "sent_at";
-/// The budget charged for each link that could carry a token, in addition to its destination. Previews have no tokens but
+/// The bytes charged to the rendering budget for each link's token, in addition to its destination. Previews have no tokens but
 /// are charged too, so that they fail whenever sending would.
 const TOKEN_BYTES: usize = 768;
 
@@ -53,7 +53,7 @@ impl LinkKind {
 pub struct Provenance {
     /// Who received the email.
     pub reader: Reader,
-    /// The link records nothing about a customer who was erased at or after this time.
+    /// If the customer was erased at or after this time, following the link records nothing about them.
     pub known_since: Time,
 }
 
@@ -184,7 +184,8 @@ impl Links<'_> {
     }
 }
 
-/// The link to the preference page. Without a public URL, readers write to the sender for that too.
+/// The link to the preference page. Without a public URL there is no such page, so this is the `mailto:` link for
+/// unsubscribing.
 fn preferences(unsubscribe: &str) -> String {
     match unsubscribe.starts_with("mailto:") {
         true => unsubscribe.to_owned(),
@@ -200,7 +201,7 @@ fn subscribe(unsubscribe: &str, topic: &str) -> String {
     }
 }
 
-/// The text part with its unsubscribe, preference and subscribe links. Its other links are never tracked.
+/// Fills in the unsubscribe, preference and subscribe links of the plain-text part. Its other links are never tracked.
 pub(super) fn finish_text(
     mut text: String,
     unsubscribe: &str,
@@ -246,7 +247,7 @@ pub(super) fn finish_html(
         if let Some(topic) = subscribe_topic(href) {
             return Some(subscribe(unsubscribe, topic));
         }
-        // Loading a style sheet is not a click.
+        // Don't track `<link>` or `<base>`: loading a style sheet would count as a click.
         let is_clickable = !["link", "base"].contains(&element);
         let is_web = url::split_scheme(href).is_some_and(|(s, _)| s == "http" || s == "https");
         let links = tracking.filter(|_| is_clickable && is_web)?;
@@ -276,7 +277,7 @@ pub(super) fn finish_html(
             Some(format!("href=\"{href}\""))
         }));
     }
-    // This also fails if a link went over the budget.
+    // The closure above cannot return an error. If a link exhausted the budget there, this charge fails too.
     budget.write(html.len())?;
     if let Some(links) = tracking {
         let pixel = format!(
@@ -288,7 +289,7 @@ pub(super) fn finish_html(
     Ok(finished)
 }
 
-/// A warning if the HTML has a link without a URL, which is what remains of a link whose value was refused.
+/// Warns about an `<a>` without an `href`. Rendering removes that attribute when a template value makes the URL unsafe.
 pub(super) fn dead_link(html: &str) -> Option<String> {
     let is_dead = |token: Token<'_>| {
         matches!(token, Token::Tag(tag) if tag.name == "a"

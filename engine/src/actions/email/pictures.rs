@@ -12,7 +12,7 @@ use sojourn_proto::stored::CatalogDraft;
 pub const SCHEME: &str = "picture:";
 const NO_PUBLIC_URL: &str = "readers cannot load uploaded pictures without a public URL: add one to the sending settings, or set `listen.public_url`";
 
-/// The part of a new picture's URL that only someone who has the picture can guess.
+/// The unguessable segment of a new picture's URL: a hash of its content.
 pub fn token(data: &[u8]) -> String {
     hex::encode(&Sha256::digest(data)[..16])
 }
@@ -26,7 +26,7 @@ pub fn path(picture: &CatalogDraft) -> String {
 /// Replaces the names of pictures with their URLs under `base`.
 ///
 /// # Errors
-/// A picture does not exist, or there is no base. The HTML is still fit for a preview.
+/// A picture does not exist, or `base` is `None`. The HTML is rewritten anyway, so a preview can still show it.
 pub(super) fn link(html: &mut String, library: &Library, base: Option<&str>) -> Result<(), String> {
     if !html.contains(SCHEME) {
         return Ok(());

@@ -1,5 +1,5 @@
-//! Renders messages without sending them, for previews, test sends and Try. Every step is the one that a real send takes;
-//! only the links differ, so that a click in a preview never counts as the customer's.
+//! Renders messages without sending them, for previews, test sends and trial runs of journeys. Every step is the one that a
+//! real send takes; only the links differ, so that a click in a preview never counts as the customer's.
 
 use super::Relay;
 use super::compose::{self, Content, EmailAction, Header, mailbox};
@@ -16,7 +16,7 @@ use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
-/// The warning about a customer who gets no email.
+/// The warning that a preview shows if the customer has unsubscribed.
 pub const UNSUBSCRIBED: &str =
     "the customer has unsubscribed, so this message is skipped unless it is `required`";
 
@@ -259,7 +259,7 @@ fn address_of(customer: &Customer) -> Option<String> {
     identifier.map(str::to_owned).or_else(attribute)
 }
 
-/// What keeps the message from being delivered, or its reader from unsubscribing.
+/// Warns if the message could not be delivered, or if its reader would have no easy way to unsubscribe.
 fn delivery_warning(relay: Option<&Relay>, content: &Content) -> Option<String> {
     let has_link = content.html.as_deref().is_some_and(has_unsubscribe_link);
     let warning = match (relay.map(Relay::public_url), has_link) {

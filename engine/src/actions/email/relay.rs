@@ -50,7 +50,7 @@ const REUSED: Duration = Duration::from_secs(10);
 /// The sender of messages to the inbox, unless one is configured.
 const INBOX_SENDER: &str = "Sojourn <sojourn@example.org>";
 
-/// `[email]` of the configuration.
+/// The `[email]` section of the node's configuration.
 #[derive(Clone, Debug, Default)]
 pub struct RelayConfig {
     /// `smtp://host:port` or `smtps://host:port`.
@@ -77,7 +77,7 @@ pub struct RelayConfig {
     pub tracking: bool,
 }
 
-/// The relay, as this node reaches it.
+/// This node's client for the SMTP relay, or for the in-memory inbox that replaces it.
 pub struct Relay {
     config: RelayConfig,
     destination: Destination,
@@ -89,7 +89,7 @@ pub struct Relay {
     /// The relay's limits, in the form that the limiter takes.
     limits: v1::Endpoint,
     health: Arc<Mutex<Health>>,
-    /// Replaces the password that the configuration names.
+    /// The password of a saved relay or one being tested. It takes precedence over `password_env` and `password_file`.
     password: Option<Password>,
 }
 
@@ -103,7 +103,7 @@ impl Relay {
     /// Validates a configuration. Nothing is connected yet.
     ///
     /// # Errors
-    /// The key that is wrong, and what was expected.
+    /// A setting is invalid. The message names it, and says what was expected.
     pub fn new(config: RelayConfig) -> Result<Relay, String> {
         let wrong = |why: &str| {
             format!("email.relay {why}: expected smtp://HOST:PORT or smtps://HOST:PORT")
@@ -245,7 +245,7 @@ impl Relay {
         self.config.tracking
     }
 
-    /// The schedule of a message's attempts.
+    /// The retry policy for email.
     pub(super) fn backoff(&self) -> Backoff {
         Backoff::of(&self.limits)
     }
@@ -322,7 +322,8 @@ impl Relay {
         self.idle.lock().push((connection, clock::wall()));
     }
 
-    /// Transfers a message, unless `proceed` objects once the relay has accepted the recipient. `attempt` counts from 1.
+    /// Sends a message over `connection`. `proceed` is a final check that runs after `RCPT TO`; if it fails, the message is
+    /// abandoned and its error is returned as the inner result. `attempt` counts from 1.
     pub(super) async fn transfer<E>(
         &self,
         mut connection: Connection,

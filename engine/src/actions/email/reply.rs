@@ -52,7 +52,7 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
     let status = enhanced_status(&text);
     let about_recipient = step == SmtpStep::Recipient
         && (matches!(status, Some((1 | 2, _))) || mentions(&["domain", "mailbox", "greylist"]));
-    // A new connection gets around a limit on the messages per connection.
+    // A limit on messages per connection is not treated as throttling, because reconnecting resets it.
     let about_connection = step == SmtpStep::Sender && mentions(&["session", "connection"]);
     let about_rate = mentions(&[
         "throttl",
@@ -75,13 +75,14 @@ pub(super) fn classify(step: SmtpStep, code: u16, text: &str, recipient: &str) -
         }
         (4, SmtpStep::Recipient, None | Some((1 | 2, _))) if !about_us => Fault::RecipientBusy,
         (5, _, Some((1, 1..=4 | 6 | 10) | (2, 1))) if !about_us => Fault::HardBounce,
-        // After DATA, Microsoft 365 also uses 5.2.2 for the sender's own mailbox.
+        // Treat 5.2.2 (mailbox full) as a bounce only after RCPT TO. After DATA, Microsoft 365 also uses it for the sender's
+        // own mailbox.
         (5, SmtpStep::Recipient, Some((2, 2 | 3))) => Fault::SoftBounce,
         (5, SmtpStep::Data, Some((6, _) | (3, 4) | (2, 3))) => Fault::Message,
         (5, SmtpStep::Data, None) if code == 552 && !mentions(&["quota", "daily", "rate"]) => {
             Fault::Message
         }
-        // Amazon SES does not say which of the message's addresses is malformed.
+        // Amazon SES does not say which address is malformed, so fail the message without blaming the recipient.
         (5, _, None) if code == 554 && mentions(&MALFORMED_ADDRESS) => Fault::Message,
         // These statuses add nothing to the reply code, so classify the reply by its wording.
         (5, SmtpStep::Recipient, None | Some((0 | 5, _) | (1, 0))) if !about_us => {

@@ -45,11 +45,11 @@ impl SendError {
 /// When a connection is encrypted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Security {
-    /// From the start.
+    /// TLS starts as soon as the socket is connected (`smtps`).
     Implicit,
-    /// After `STARTTLS`, which the relay must offer.
+    /// TLS starts with `STARTTLS`, which the relay must offer.
     Required,
-    /// After `STARTTLS`, if the relay offers it.
+    /// TLS starts with `STARTTLS` if the relay offers it.
     Opportunistic,
     Never,
 }
@@ -59,7 +59,7 @@ pub(super) struct Target {
     pub host: String,
     pub port: u16,
     pub security: Security,
-    /// The name to greet with.
+    /// The host name to send in `EHLO`.
     pub hello: ClientId,
     /// The longest wait for any reply.
     pub timeout: Duration,
@@ -127,7 +127,7 @@ impl Connection {
         }
     }
 
-    /// Returns an idle connection if the relay has not closed it.
+    /// Probes an idle connection with `NOOP`; `None` if it no longer works.
     pub async fn revive(mut self) -> Option<Connection> {
         let reply = tokio::time::timeout(BRIEF, self.smtp.command(Noop)).await;
         matches!(reply, Ok(Ok(reply)) if reply.has_code(250)).then_some(self)
@@ -139,7 +139,7 @@ impl Connection {
         matches!(reply, Ok(Ok(reply)) if reply.has_code(250)).then_some(self)
     }
 
-    /// Names the sender of `message`.
+    /// Sends `MAIL FROM`, with the extensions that non-ASCII addresses or content need.
     pub async fn sender(
         &mut self,
         from: &Address,
@@ -176,7 +176,7 @@ impl Connection {
         Ok(())
     }
 
-    /// Names the recipient.
+    /// Sends `RCPT TO`.
     pub async fn recipient(&mut self, to: &Address, within: Duration) -> Result<(), SendError> {
         let within = within.min(self.timeout);
         let rcpt = self.smtp.command(Rcpt::new(to.clone(), Vec::new()));
@@ -247,7 +247,8 @@ fn refusal(step: SmtpStep, what: &str, error: &Error, recipient: &str) -> SendEr
     }
 }
 
-/// Classifies a refusal of the recipient or the message again, from the text that the history keeps of it.
+/// Classifies a past SMTP rejection from the error text stored in history. Returns `None` unless the relay rejected the
+/// recipient or the message.
 pub(super) fn recorded_fault(error: &str, recipient: &str) -> Option<Fault> {
     let refusal = RelayRefusal::of(error)?;
     let step = match refusal.of_recipient {

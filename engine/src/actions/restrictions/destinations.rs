@@ -21,14 +21,15 @@ enum Hosts {
     Network(IpAddr, u32),
 }
 
-/// An entry of the list.
+/// An entry in a workspace's list of allowed destinations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Destination {
     hosts: Hosts,
     port: Option<u16>,
 }
 
-/// An address as a number that starts at the highest bit, and its length in bits.
+/// Returns an IP address left-aligned in a `u128`, and its length in bits, so that IPv4 and IPv6 prefixes compare in the same
+/// way.
 fn bits(address: IpAddr) -> (u128, u32) {
     match address {
         IpAddr::V4(v4) => (u128::from(u32::from(v4)) << 96, 32),
@@ -76,7 +77,7 @@ impl Destination {
     /// Parses an entry.
     ///
     /// # Errors
-    /// It is not a host, a wildcard, an address or a network, with an optional port.
+    /// The text is not a host, a wildcard, an address or a network, with an optional port.
     pub fn parse(text: &str) -> Result<Destination, String> {
         let parse = || {
             let (hosts, port) = match text.strip_prefix('[') {
@@ -140,7 +141,7 @@ impl Destinations {
     /// `None` if the workspace is unrestricted.
     ///
     /// # Errors
-    /// The workspace may not send to it.
+    /// The workspace may not send to `url`.
     pub fn check(workspace: &Workspace, url: &Url) -> Result<Option<Destinations>, String> {
         let Some(list) = &workspace.allowed_destinations else {
             return Ok(None);

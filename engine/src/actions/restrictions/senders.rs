@@ -9,10 +9,10 @@ use sojourn_proto::stored::CatalogDraft;
 use sojourn_proto::v1::Workspace;
 use std::sync::Arc;
 
-/// Validates an entry of the list, and returns the form in which it is stored.
+/// Validates an entry of the allowed senders, and returns the form in which it is stored.
 ///
 /// # Errors
-/// It is not a domain, a wildcard or an address.
+/// The text is not a domain, a wildcard or an address.
 pub fn sender_entry(text: &str) -> Result<String, String> {
     let entry = match text.contains('@') {
         true => (sender_address(text).ok())
@@ -44,7 +44,7 @@ impl Senders {
         Senders(workspace.allowed_senders.clone().map(|list| list.entries))
     }
 
-    /// Whether the workspace has a list.
+    /// Whether the workspace has a list of allowed senders.
     pub fn is_restricted(&self) -> bool {
         self.0.is_some()
     }
@@ -52,7 +52,7 @@ impl Senders {
     /// Checks the `From` of a message.
     ///
     /// # Errors
-    /// The workspace may not send from it.
+    /// The workspace may not send from this address.
     pub fn check(&self, from: &str) -> Result<(), String> {
         match self.is_restricted() {
             true => self.check_address(&sender_address(from)?),
@@ -77,7 +77,7 @@ impl Senders {
         ))
     }
 
-    /// Why a message without a `From` of its own would be refused.
+    /// Why the workspace may not use the relay's default sender; `None` if it may, or if there is no relay.
     pub fn default_problem(&self, relay: Option<&Relay>) -> Option<String> {
         self.check_address(&relay?.from().email).err()
     }

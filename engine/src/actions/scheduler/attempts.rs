@@ -131,7 +131,7 @@ impl Scheduler {
         });
     }
 
-    /// Ends an attempt that has been recalled, or whose result has been dealt with.
+    /// Forgets an attempt and frees its queue slot, once it has been cancelled or its result has been handled.
     pub(super) fn finish(&mut self, action: &ActionId) {
         self.attempting.remove(action);
         self.context.outlet.finish(action);
@@ -150,8 +150,8 @@ impl Scheduler {
     pub(super) fn attempted(&mut self, attempt: Attempt, result: Option<AttemptResult>) {
         let action = attempt.action_id();
         self.priorities.remove(&action);
-        // If the customer is being merged, report a recalled attempt as deferred, because the surviving customer waits for
-        // its result.
+        // An attempt that was cancelled before it started has no result. If the customer is being merged, report it as
+        // deferred, because the surviving record is waiting for a result.
         let result = result.or_else(|| {
             let has_moved = attempt.snapshot().is_none_or(|known| known.is_frozen);
             has_moved.then(|| AttemptResult::Deferred {
@@ -176,7 +176,8 @@ impl Scheduler {
         let id = attempt.execution();
         match &result {
             _ if !attempt.action.kind.is_outgoing() => self.free_slot(&action),
-            // Don't keep these results: the action had no effect, and resubmitting would record them twice.
+            // Don't save these results for resubmission. The action had no effect, so repeating it is safe, whereas
+            // resubmitting could record the same deferral twice.
             AttemptResult::Deferred { .. } | AttemptResult::Postponed { .. } => {}
             result => attempt.keep(result.clone()),
         }
@@ -189,7 +190,7 @@ impl Scheduler {
         );
     }
 
-    /// Settles an action that must not run any more, without waiting for its turn.
+    /// Records `result` for an action that must no longer run, without queueing an attempt.
     pub(super) fn withdraw(
         &mut self,
         ours: &(CustomerKey, ExecutionKey),

@@ -25,7 +25,7 @@ impl Blocked {
         }
     }
 
-    /// When a workspace last became able to send. This is `now` until its customers have been woken.
+    /// When a workspace last became able to send; `now` while it still has blocked customers.
     pub(super) fn resumed(&self, workspace: &str, now: Time) -> Time {
         match self.waiting.contains_key(workspace) {
             true => now,

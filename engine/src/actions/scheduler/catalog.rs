@@ -1,4 +1,4 @@
-//! Wakes the executions that a change of the catalog lets continue.
+//! Wakes the executions that a catalog change has unblocked.
 
 use super::{SCAN, Scheduler};
 use crate::request::{CustomerKey, ExecutionKey};
@@ -45,7 +45,8 @@ impl Scheduler {
         }
     }
 
-    /// Schedules releases for the executions of a resumed journey.
+    /// Wakes a resumed journey: queues an `Input::Release` for each active execution, and reschedules customers with pending
+    /// actions or queued signals.
     pub(super) fn reopen(&mut self, workspace: &str, journey: &str) {
         let mut releases = VecDeque::new();
         let mut paused = Vec::new();
@@ -65,7 +66,7 @@ impl Scheduler {
         }
     }
 
-    /// Makes an endpoint's pending retries due now. It has been saved again, so their backoff no longer applies.
+    /// Makes an endpoint's pending retries due now. The endpoint has been saved again, so their backoff no longer applies.
     pub(super) fn hurry(&mut self, workspace: &str, endpoint: &str) {
         let now = self.context.env.clock.now();
         let mut waiting = Vec::new();

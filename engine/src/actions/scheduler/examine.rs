@@ -1,4 +1,4 @@
-//! Examines a customer's executions, and starts the actions, releases and timers that are due.
+//! Examines a customer's executions: starts due actions, releases held inputs and fires due timers.
 
 use super::{LATER, Scheduler, order, quota};
 use crate::actions::work_board::WorkItem;
@@ -18,12 +18,13 @@ use std::sync::Arc;
 
 /// How often a paused message, timer or entry is looked at, in case its journey is dropped or deleted during the hold.
 const WHILE_PAUSED: Span = Span::from_seconds(60);
-/// How long a timer waits for an audience notice that was held after a restore. The wait starts once the notice is released
-/// and due, and the shard has an owner.
+/// After a restore, how long an overdue timer waits for a notice that the customer has joined or left an audience. The wait
+/// counts from the latest of the notice's due time, the end of the hold and the start of this leadership.
 const NOTICES_FIRST: Span = Span::from_seconds(600);
 
 impl Scheduler {
-    /// Starts what is due in a bucket, and returns when to examine it next. Work in progress is examined when it ends.
+    /// Starts the due work of the customers with this hash, and returns when to examine them next. That time ignores work in
+    /// progress, whose completion triggers its own examination.
     pub(super) fn examine(&mut self, hash: u64, now: Time) -> Option<Time> {
         let bucket = match self.context.state.lock().open(hash) {
             Ok(Lookup::Here(bucket)) => bucket,
@@ -93,7 +94,8 @@ impl Scheduler {
             .any(|notice| goes_first(notice, gap, timer, self.started, now))
     }
 
-    /// Releases the next signal that waits for a journey, if its pause has ended.
+    /// Releases the customer's next signal that was queued while `journey` was paused, if the pause has ended. Returns when to
+    /// try again.
     fn examine_entries(
         &mut self,
         hash: u64,
@@ -163,7 +165,8 @@ impl Scheduler {
             self.park(None, &ours.0, execution);
             return None;
         }
-        // A paused journey's timers stay armed, so that a purchase during the pause comes before its reminder.
+        // Timers don't fire while the journey is paused. A purchase made during the pause is then processed before the reminder
+        // that it should cancel.
         let space = view.workspace_or_empty(&customer.workspace);
         let is_paused = space.pause(&execution.journey).entries_wait;
         if !is_paused && !self.is_held {
@@ -209,13 +212,15 @@ impl Scheduler {
                     }
                     later(at);
                 }
-                // The customer is examined again when the earlier change to the same record is settled.
+                // An earlier action on the same external record, such as a CRM contact, is still pending. The customer is
+                // examined again when it is settled.
                 (Standing::Wanted, None) if waits(owed.number) => {}
                 (Standing::Wanted, None)
                     if owed.action.kind.is_outgoing()
                         && !self.context.may_send(&customer.workspace) =>
                 {
-                    // A call on the board keeps its place or its lease.
+                    // Sending is blocked, but a call that is already on the work board stays there, so that it keeps its
+                    // position or its lease.
                     if is_work && self.board.contains(&item()) {
                         work.push(item());
                     }
@@ -248,7 +253,8 @@ impl Scheduler {
                 (Standing::Queued, _) if !self.context.may_send(&customer.workspace) => {
                     self.block(&ours.0);
                 }
-                // The customer is examined again when the earlier message has a result, or is given up on.
+                // This message waits for an earlier action, whose result triggers another examination. Also schedule one for
+                // the time at which the message stops waiting.
                 (Standing::Queued, _) => {
                     let pending = execution.owed.iter();
                     let ends = pending.filter_map(|o| screen::patience_ends(o, Some(resumed)));
@@ -275,7 +281,8 @@ impl Scheduler {
                 self.start(who, key, execution.next, input, false);
                 return next;
             }
-            // Timers that come due meanwhile join the execution's queue of held inputs.
+            // The journey is not accepting inputs, so try the release again later. Timers that come due meanwhile join the
+            // execution's queue of held inputs.
             later(now.plus(LATER));
         }
         if let Some(timer) = owed::next_timer(execution).filter(|_| !is_behind) {
@@ -308,8 +315,9 @@ impl Scheduler {
     }
 }
 
-/// Whether a pending notice could have preceded a timer without the restore, and is still worth waiting for. A change that
-/// was resent during the hold may have happened at any time since the backup.
+/// Whether an overdue timer should wait for a pending audience notice after a restore. A membership change that was resent
+/// during the hold may really have happened at any time since the backup. The timer waits if the notice could then have come
+/// first, but for no longer than [`NOTICES_FIRST`].
 fn goes_first(
     (changed, due): (Time, Time),
     (backup, release): (Time, Time),
@@ -334,14 +342,14 @@ mod tests {
         for (changed, settle, owned_since, now, waits) in [
             (110, 0, 0, 121, true),
             (110, 30, 0, 139, true),
-            // The notice is stuck.
+            // The notice is more than ten minutes overdue, so the timer stops waiting.
             (110, 30, 0, 151, false),
-            // A new owner gives it another ten minutes.
+            // A new owner waits another ten minutes for the notice.
             (110, 30, 200, 209, true),
             (110, 30, 200, 210, false),
             // The notice could not have settled before the timer.
             (110, 90, 0, 121, false),
-            // The change came after the release.
+            // The membership changed after the hold ended.
             (121, 30, 0, 122, false),
         ] {
             let notice = (at(changed), at(changed + settle));

@@ -15,7 +15,7 @@ const RESOLUTION: i64 = 100_000;
 
 struct Queued {
     kind: ActionKind,
-    /// The action's number and its failed attempts.
+    /// The action's number, and how many attempts it has had so far.
     attempt: (u64, u32),
     since: Time,
 }
@@ -24,23 +24,25 @@ struct Queued {
 #[derive(Default)]
 pub(super) struct LagTracker {
     overdue: DueQueue,
-    /// When each timer that is being decided was due, by the token of its input.
+    /// The due time of each timer in flight, by the token that matches its input to the reply.
     firing: HashMap<u64, Time>,
     queued: HashMap<u64, Box<[Queued]>>,
     counts: BTreeMap<ActionKind, BTreeMap<Time, usize>>,
-    /// The findings in the bucket that is being examined.
+    /// The earliest overdue timer found so far in the current examination. [`Self::examined`] consumes it, along with
+    /// `found_queued`.
     found_overdue: Option<Time>,
     found_queued: Vec<Queued>,
 }
 
 impl LagTracker {
-    /// Notes the timers of an execution in the bucket that is being examined.
+    /// Records an execution's earliest overdue timer as part of the current examination.
     pub(super) fn saw_timers(&mut self, execution: &Execution, now: Time) {
         let overdue = owed::next_due(execution).filter(|due| *due <= now);
         self.found_overdue = overdue.into_iter().chain(self.found_overdue).min();
     }
 
-    /// Notes a queued or running action in the bucket that is being examined. Tasks are expected to wait.
+    /// Records a queued or running action as part of the current examination. Tasks are left out, because waiting for a person
+    /// is not lag.
     pub(super) fn saw_action(&mut self, owed: &Owed, now: Time) {
         if !owed.action.kind.goes_to(Destination::Person) {
             self.found_queued.push(Queued {
@@ -71,7 +73,8 @@ impl LagTracker {
             .insert(hash, self.found_queued.drain(..).collect());
     }
 
-    /// Forgets a bucket that has nothing due any more. A bucket with due work is about to be examined again.
+    /// Stops tracking a customer hash that has nothing due any more. If it still has due work, the next examination updates its
+    /// entries.
     pub(super) fn changed(&mut self, hash: u64, due: Option<Time>, context: &ShardContext) {
         let is_tracked = self.queued.contains_key(&hash) || self.overdue.has_time(hash);
         if is_tracked && due.is_none_or(|due| due > context.env.clock.now()) {

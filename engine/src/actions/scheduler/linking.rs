@@ -1,4 +1,5 @@
-//! Sends records' pending merge offers and detach requests, and forwards the results of attempts whose execution has moved.
+//! Drives unfinished merges and unlinks. A record that is frozen for a merge *offers* its state to the surviving record, and an
+//! unlink sends a *detach* request. Also forwards the results of attempts whose execution a merge has moved.
 
 use super::Scheduler;
 use crate::actions::contact;
@@ -18,27 +19,27 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The pause before an offer is prepared again after the record's history could not be read.
+/// The delay before preparing a merge again if the record's history could not be read.
 const READ_AGAIN: Duration = Duration::from_secs(1);
-/// How long the router that claimed a record has to complete the merge, before the owner does it too.
+/// How long a router has to complete a merge that it started, before the shard's owner starts driving the merge too.
 const CLAIM_GRACE: Duration = Duration::from_secs(2);
 
-/// A request that is being repeated until it is answered.
+/// Identifies one of the scheduler's background tasks for a record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum LinkJob {
-    /// The offer of a frozen record.
+    /// Sends a frozen record's state to the record that it is merging into.
     Offer,
-    /// The detach for this merge.
+    /// Asks the other record to undo this merge.
     Detach(Option<stored::MergeId>),
-    /// The result of an attempt at this action.
+    /// Forwards this action's result to the record that now has its execution.
     Result(ExecutionKey, u64),
-    /// The pause before the result of this action is submitted again.
+    /// Waits before this action's result is submitted again.
     Resubmit(ExecutionKey, u64),
 }
 
 impl Scheduler {
-    /// Schedules a customer after an applied decision. For a claim, the router first gets a grace period to complete the
-    /// merge. A new owner offers the record at once.
+    /// Reschedules a customer after an applied decision. If a router has just frozen the record for a merge, the router gets
+    /// [`CLAIM_GRACE`] to complete it first. A new owner grants no such grace period.
     pub(super) fn applied(&mut self, decision: AppliedDecision) {
         if decision.is_claim {
             let until = Instant::now() + CLAIM_GRACE;
@@ -48,7 +49,7 @@ impl Scheduler {
         }
     }
 
-    /// Takes over the claims that their routers have not completed in time. Returns the time until the next check.
+    /// Takes over the merges that routers have started but not completed in time. Returns the time until the next check.
     pub(super) fn check_claims(&mut self) -> Duration {
         while let Some(&(until, hash)) = self.claims.front() {
             let left = until.saturating_duration_since(Instant::now());
@@ -61,7 +62,8 @@ impl Scheduler {
         Duration::MAX
     }
 
-    /// Starts a record's pending offer and detach requests. For a frozen record, adds its tasks and leased calls to `work`.
+    /// Starts the requests for a record's unfinished merge and unlinks. If the record is frozen for a merge, its tasks and
+    /// leased calls are added to `work`, so that they stay on the work board.
     pub(super) fn examine_links(
         &mut self,
         hash: u64,
@@ -115,7 +117,8 @@ impl Scheduler {
         });
     }
 
-    /// The attempts of a frozen record that have begun and whose results are not recorded.
+    /// The attempts that a merging record has started but has no result for yet. The surviving record must wait for these
+    /// results instead of repeating the attempts.
     fn in_flight(
         &self,
         who: &CustomerKey,
@@ -163,7 +166,7 @@ impl Scheduler {
         });
     }
 
-    /// Looks at a record again after one of its requests was answered.
+    /// Cleans up after a background task, and reschedules its record.
     pub(super) fn link_job_done(&mut self, job: (CustomerKey, LinkJob)) {
         self.running.remove(&job);
         let (who, job) = job;
@@ -177,7 +180,8 @@ impl Scheduler {
     }
 }
 
-/// Adds a frozen record's state to its offer, with the signal types and sent messages of the history that stays behind.
+/// Adds a frozen record's state to its merge offer. History does not move in a merge, so the offer also lists the signal types
+/// and sent messages found in it.
 async fn complete_offer(
     context: &Arc<ShardContext>,
     who: &CustomerKey,

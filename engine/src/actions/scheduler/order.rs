@@ -1,11 +1,12 @@
-//! Keeps a customer's changes to one record in order: each waits until the earlier ones have succeeded or failed for good.
+//! Keeps a customer's updates to one external record, such as a CRM contact, in order. Each waits until the earlier ones have
+//! succeeded or permanently failed.
 
 use crate::catalog::View;
 use crate::shard::customer::CustomerState;
 use sojourn_journey::endpoint::record_of;
 use std::collections::HashSet;
 
-/// The pending actions that must wait, as the position of their execution in the customer's record and their number.
+/// The pending actions that must wait for an earlier one, as (index in `customer.executions`, action number).
 pub(super) fn waiting(view: &View, customer: &CustomerState) -> HashSet<(usize, u64)> {
     let mut pending = Vec::new();
     for (position, execution) in customer.executions.iter().enumerate() {

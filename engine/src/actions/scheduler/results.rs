@@ -1,5 +1,6 @@
-//! Records the results of attempts. An outgoing attempt keeps its place in its queue until then, so a shard that cannot
-//! commit soon stops sending. Its result stays in the outlet and is resubmitted, so the attempt is not repeated.
+//! Records the results of attempts. An outgoing attempt keeps its place in its queue until then, so a shard that cannot commit
+//! soon stops sending. The replica keeps the result in memory and resubmits it until it is applied, so the attempt is not
+//! repeated.
 
 use super::linking::LinkJob;
 use super::{LATER, SOON, Scheduler, Sent};
@@ -50,7 +51,7 @@ impl Scheduler {
         self.send(sent, input, None);
     }
 
-    /// Submits the result that the outlet has kept for an action. An execution ignores a result that it already has.
+    /// Submits an action's saved result again. This is safe, because an execution ignores a result that it already has.
     pub(super) fn resubmit(&mut self, action: ActionId) {
         let Some(known) = self.context.outlet.result(&action) else {
             self.finish(&action);
@@ -67,7 +68,7 @@ impl Scheduler {
         );
     }
 
-    /// Schedules a kept result to be submitted again, unless it has been applied. Returns whether it was scheduled.
+    /// Schedules a saved result to be submitted again, unless it has been applied. Returns whether it was scheduled.
     pub(super) fn resubmit_later(&mut self, action: &ActionId, reply: &Reply) -> bool {
         let is_transient = matches!(
             reply,
@@ -77,7 +78,8 @@ impl Scheduler {
             return false;
         };
         if !is_transient {
-            // One execution that cannot take its result must not block the others.
+            // Free the queue slot, so that an execution that keeps rejecting its result does not block other customers'
+            // attempts.
             self.free_slot(action);
             if !self.awaits_result(action, known.attempt) {
                 return false;

@@ -11,23 +11,25 @@ use std::time::Duration;
 use tokio::sync::{AcquireError, Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-/// How many decisions one turn may ask for.
+/// The most inputs, such as timers, that a shard may submit in one turn.
 pub(crate) const DECISIONS: usize = 80;
 /// A turn ends after this long, so that a stalled shard does not hold up the others.
 const LONGEST: Duration = Duration::from_millis(100);
 /// A turn stops counting as in flight after this long. It must exceed the time of a commit on a busy node.
 const LONGEST_IN_FLIGHT: Duration = Duration::from_millis(500);
-/// How long a backlog waits for signals before each turn. A node that always has signals in flight must still fire its timers.
+/// How long a shard with a backlog of timers waits for signals in flight before each turn. The wait is bounded so that timers
+/// still fire on a node that always has signals in flight.
 const GIVE_WAY: Duration = Duration::from_millis(4);
-/// The permits that a turn takes. It keeps one until its inputs are answered, and returns the other once they are decided.
+/// The semaphore permits per turn. One is returned when the turn's inputs have been decided, and the other when they have been
+/// committed and answered.
 const PERMITS: u32 = 2;
 
-/// Lets `count` turns decide at once, and twice as many be in flight.
+/// Creates a semaphore that lets `count` shards decide their timers at once, and twice as many turns await their commits.
 pub fn at_once(count: usize) -> Arc<Semaphore> {
     Arc::new(Semaphore::new((count + 1) * PERMITS as usize - 1))
 }
 
-/// The turns of one node: half as many at once as it has processors.
+/// Creates the node's semaphore, which allows one concurrent turn for every two processors.
 pub fn of_machine() -> Arc<Semaphore> {
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     at_once((processors / 2).max(1))
@@ -69,19 +71,19 @@ struct InFlight {
     tokens: Vec<u64>,
 }
 
-/// One scheduler's turns. Without the node's semaphore, it fires whatever is due.
+/// Tracks one shard's turns at firing timers. If there is no node-wide semaphore, the shard never has to wait.
 #[derive(Default)]
 pub(super) struct Turns {
     all: Option<Arc<Semaphore>>,
     current: Option<Turn>,
-    /// Oldest first, including the current turn.
+    /// The turns that are still waiting for replies, oldest first. The current turn is included.
     in_flight: VecDeque<InFlight>,
     /// Keeps the turn open while the scheduler is firing.
     held: Option<Arc<Share>>,
     ended: Arc<Notify>,
     /// Something is due, but this shard must wait for its turn.
     wanted: bool,
-    /// The latest turn was full.
+    /// Whether the latest turn reached [`DECISIONS`] inputs, which suggests that more timers are due.
     has_backlog: bool,
 }
 
@@ -147,7 +149,8 @@ impl Turns {
         let ahead = self.has_backlog.then(|| requests.clone());
         Some(async move {
             let permit = all.acquire_many_owned(PERMITS).await;
-            // Holding the permit makes the other shards wait too.
+            // Let the signals in flight finish first. The permit is held meanwhile, so that other shards cannot use it to fire
+            // their timers.
             if let Some(requests) = ahead {
                 let _ = tokio::time::timeout(GIVE_WAY, requests.drained()).await;
             }
@@ -155,7 +158,8 @@ impl Turns {
         })
     }
 
-    /// Counts an input towards the current turn, if there is one, and returns its share.
+    /// Counts an input towards the current turn, if there is one. The returned [`Share`] keeps the turn open until the input is
+    /// decided.
     pub fn fired(&mut self) -> Option<Arc<Share>> {
         let turn = self.current.as_mut()?;
         turn.started += 1;
@@ -170,7 +174,7 @@ impl Turns {
         }
     }
 
-    /// Notes an input's answer.
+    /// Records that the input with this token has received its reply.
     pub fn answered(&mut self, token: u64) {
         for turn in &mut self.in_flight {
             turn.tokens.retain(|sent| *sent != token);
@@ -202,7 +206,7 @@ impl Turns {
         turn.map_or(self.wanted, |turn| turn.started >= DECISIONS)
     }
 
-    /// The time until a turn must return permits.
+    /// The time until the next turn times out and must return a permit.
     pub fn left(&self) -> Option<Duration> {
         let deciding = self.current.as_ref().map(|turn| turn.begun + LONGEST);
         let in_flight = (self.in_flight.front()).map(|turn| turn.begun + LONGEST_IN_FLIGHT);

@@ -84,7 +84,7 @@ mod tests {
         for label in ["PRIVATE KEY", "RSA PRIVATE KEY"] {
             for separator in ["\n", "\r\n", "\\n", "\n\n", "\n  ", " ", ""] {
                 let text = (block("CERTIFICATE") + &block(label)).replace('\n', separator);
-                // Only a block that was found and decoded can be rejected.
+                // The dummy key is invalid, so "was rejected" proves that its PEM block was found and decoded.
                 let why = read_key(&text).unwrap_err();
                 assert!(why.starts_with("was rejected"), "{text:?} {why}");
             }

@@ -19,7 +19,7 @@ const LONGEST_LIFETIME_SECONDS: u64 = 30 * 86_400;
 pub(super) struct Authorization {
     pub name: String,
     pub value: String,
-    /// The access token in `value`, if it can be replaced.
+    /// The OAuth 2 access token in `value`, which can be renewed after a 401. `None` for other kinds of authentication.
     pub access_token: Option<String>,
 }
 
@@ -102,7 +102,7 @@ impl Exchange<'_> {
         };
         let shared = self.sender.tokens();
         let mut cache = shared.lock().await;
-        // Everything that decides which token is issued.
+        // The cached token is discarded if any of these settings or secrets changes.
         let asked = (&oauth.scope, &oauth.params, &oauth.subject, &oauth.audience);
         let asked = format!("{asked:?}");
         let grant: [&str; 5] = [
@@ -149,7 +149,7 @@ impl Exchange<'_> {
                 vec![("grant_type", assertion::GRANT), ("assertion", &*signed)]
             }
         };
-        // An assertion identifies the client and contains the scope.
+        // A JWT assertion already identifies the client and contains the scope, so neither is sent separately.
         let has_assertion = oauth.grant == Grant::JwtBearer;
         let scope = oauth.scope.as_deref().filter(|_| !has_assertion);
         form.extend(scope.map(|scope| ("scope", scope)));

@@ -5,12 +5,13 @@ use crate::actions::email::entities;
 
 /// How many times a character may have been escaped, as in HTML within JSON.
 const LAYERS: usize = 3;
-/// The comparisons that a search may take for each byte. Only a text that is full of near misses needs more than two.
+/// The search's budget of comparisons per byte. Only text with many partial matches needs more than two.
 const STEPS_PER_BYTE: usize = 8;
 /// No character reference is longer than this.
 const REFERENCE_BYTES: usize = 40;
 
-/// Replaces every spelling of `wanted`. If the search takes too long, the rest of the text is replaced too.
+/// Replaces every occurrence of `wanted`, escaped or not. If the search exceeds its budget, the rest of the text is replaced
+/// too, so that no secret can slip through.
 pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
     let Some(first) = wanted.chars().next() else {
         return text.to_owned();
@@ -28,7 +29,8 @@ pub(super) fn replace(text: &str, wanted: &str, with: &str) -> String {
     replaced + &text[copied..]
 }
 
-/// The text after the longest spelling of `wanted` that it starts with; empty if the steps run out.
+/// Strips the longest possibly escaped form of `wanted` from the start of `text`, and returns the rest. Returns an empty string
+/// if `steps` runs out.
 fn strip<'t>(text: &'t str, wanted: &str, steps: &mut usize) -> Option<&'t str> {
     let mut rests = vec![text];
     for character in wanted.chars() {
@@ -50,7 +52,8 @@ fn strip<'t>(text: &'t str, wanted: &str, steps: &mut usize) -> Option<&'t str> 
     rests.first().copied()
 }
 
-/// Each character that the start of a text may stand for, with the text after it.
+/// Decodes the first character of `text` with zero to [`LAYERS`] levels of unescaping. Yields each result with the remaining
+/// text.
 fn readings(text: &str) -> impl Iterator<Item = (char, &str)> {
     let all = std::iter::successors(split_first(text), |&(read, rest)| match read {
         '&' => after_ampersand(rest),
@@ -74,7 +77,7 @@ fn hex(text: &str, digits: usize) -> Option<(u16, &str)> {
 
 fn after_ampersand(text: &str) -> Option<(char, &str)> {
     let start = &text[..text.floor_char_boundary(REFERENCE_BYTES)];
-    // Within a URL, the reference's own punctuation is encoded too.
+    // In a URL, an HTML reference's `#` and `;` are percent-encoded too, as in `%2339%3B`.
     if let Some(end) = start.to_ascii_lowercase().find("%3b")
         && let Some((read, "")) = entities::reference(&(start[..end].replace("%23", "#") + ";"))
     {

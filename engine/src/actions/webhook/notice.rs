@@ -14,7 +14,7 @@ use sojourn_journey::value::Value;
 use sojourn_proto::v1::CapturedRequest;
 use std::time::Duration;
 
-/// What to send.
+/// A one-off request to an endpoint, such as an alert.
 pub struct Notice {
     /// The idempotency key.
     pub id: String,

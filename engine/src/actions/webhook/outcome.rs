@@ -18,7 +18,7 @@ use sojourn_journey::value::Value;
 use sojourn_proto::v1::{Suppression, SuppressionReason};
 use std::time::Duration;
 
-/// How long to wait for more of a body that no decision depends on.
+/// The timeout for each chunk of a response body that neither a success rule nor the journey needs.
 const BRIEFLY: Duration = Duration::from_secs(2);
 
 /// Whether the journey has an expression that reads this action's result.
@@ -172,7 +172,7 @@ async fn suppress(
     }
 }
 
-/// The suppression for an opt-out that an endpoint has reported.
+/// Builds the suppression list entry for an opt-out that an endpoint has reported.
 pub(super) fn opt_out(endpoint: &str, address: String) -> Suppression {
     Suppression {
         address,

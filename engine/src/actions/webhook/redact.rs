@@ -16,7 +16,6 @@ const QUOTED: usize = 300;
 pub(super) struct Redactor(Vec<String>);
 
 impl Redactor {
-    /// Adds a secret.
     pub fn add(&mut self, secret: &str) {
         if secret.is_empty() {
             return;

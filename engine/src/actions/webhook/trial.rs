@@ -1,4 +1,4 @@
-//! Tries one call of an endpoint for a person, and shows its request and response without their secrets.
+//! Makes a test call to an endpoint at a user's request, and shows the request and response with their secrets masked.
 
 use super::exchange::{self, AGENT, Exchange, Unsigned};
 use super::outcome::{header_map, opt_out, storable};
@@ -24,7 +24,8 @@ use url::Url;
 /// The most bytes of a response's body that are shown.
 const SHOWN_BYTES: usize = 64 * 1024;
 
-/// A valid call. Whoever sends it must first check that the workspace may send it to its [recipients](Trial::recipients).
+/// A validated test call. Before sending it, the caller must check that the workspace may contact its
+/// [recipients](Trial::recipients).
 pub struct Trial<'a> {
     context: &'a ActionContext,
     workspace: &'a str,
@@ -243,7 +244,7 @@ impl<'a> Trial<'a> {
     }
 }
 
-/// The body of the action that makes this call. People type lists and maps as JSON text.
+/// Builds the action body for a test call. Inputs that are declared as lists or maps may be given as JSON text.
 fn body(
     definition: &Definition,
     operation: &str,

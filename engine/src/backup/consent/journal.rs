@@ -11,7 +11,7 @@ pub struct Journal<T, const LIMIT: usize> {
 }
 
 impl<T: Clone, const LIMIT: usize> Journal<T, LIMIT> {
-    /// The journal of a replica that has taken over the state at a log index.
+    /// Creates an empty journal for a replica whose state was loaded at log index `start`.
     pub(crate) fn starting_after(start: u64) -> Self {
         Journal {
             start,

@@ -9,7 +9,7 @@ use sojourn_proto::v1::Suppression;
 
 /// How many added or removed entries the catalog's journal holds.
 const JOURNAL_ENTRIES: usize = 200_000;
-/// The memory that a change needs apart from its entries, measured in entries.
+/// The fixed memory overhead of one journalled change, as an equivalent number of list entries.
 const CHANGE_WEIGHT: usize = 5;
 
 /// The latest changes to the suppression list.
@@ -33,7 +33,7 @@ fn logged(workspace: &str, entry: &Suppression) -> LoggedSuppression {
     }
 }
 
-/// Notes what an entry of the catalog's log does to the list.
+/// Adds a catalog change to the journal if it affects the suppression list.
 pub(crate) fn note(journal: &mut ListJournal, index: u64, change: &CatalogChange) {
     let (workspace, listed, removed, replaces) = match &change.change {
         Some(Change::Suppressions(c)) => (&c.workspace, &c.add, &c.remove, false),
@@ -54,7 +54,8 @@ pub(crate) fn note(journal: &mut ListJournal, index: u64, change: &CatalogChange
     }
 }
 
-/// The whole list, for when the journal does not go back far enough. It must include the log up to `index`. Blocks.
+/// Describes the whole suppression list as changes, for when the journal does not go back far enough. `list` must reflect the
+/// catalog's log up to `index`. Blocks.
 pub fn snapshot(list: &Suppressions, index: u64, at: i64) -> Vec<LoggedListChange> {
     let workspaces = list.workspaces().chain([""]);
     let changes = workspaces.map(|workspace| {

@@ -1,7 +1,7 @@
 //! Applies the consent log to the customers of shards that are being restored. All functions here block.
 //!
-//! The log has no keys, so a customer who is newer than the backup gets a tombstone that holds only their consent. Their
-//! first signal or merge turns it into their record.
+//! The log identifies customers only by hash, so a customer who is newer than the backup gets a tombstone that holds only their
+//! consent. Their first signal or merge turns it into their record.
 
 use super::Logs;
 use crate::backup::restoring::Restore;
@@ -22,7 +22,8 @@ use sojourn_proto::stored::{self, ConsentSpan, Erasure};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-/// The number of the first decision. The restore's erasures have the same log index and lower numbers.
+/// The sequence number after which this module's decisions start. The restore's erasures use the same log index, with lower
+/// numbers.
 const FIRST_STEP: u32 = 1 << 30;
 
 /// A customer's consent at some time.
@@ -45,8 +46,8 @@ impl Consent {
         }
     }
 
-    /// Whether this is consent that the same shard has since withdrawn or backdated. This compares log indexes, so a wrong
-    /// clock cannot affect it.
+    /// Whether `self` is not an opt-out, and the same shard has since recorded `other`, which may withdraw or backdate that
+    /// consent. This compares log indexes, so a wrong clock cannot affect it.
     fn is_replaced_by(self, other: Consent) -> bool {
         let both = self.read_at.zip(other.read_at);
         both.is_some_and(|(ours, theirs)| ours.0 == theirs.0 && ours.1 < theirs.1)
@@ -106,8 +107,8 @@ pub fn apply(
     }
     for (&id, logged) in &latest {
         let (record, packed) = restore.holder(id)?;
-        // Apply only opt-outs to a pointer. Its pending unlink may bring an opt-out, and the pointer cannot tell whether
-        // consent is newer.
+        // A record that is still a pointer here is being unlinked, so apply only opt-outs to it. The unlink may hand it an
+        // opt-out, and the pointer has nothing from which to tell whether the logged consent is newer.
         if record.pointer().is_some() && logged.unsubscribed_at.is_none() {
             continue;
         }
@@ -120,8 +121,8 @@ pub fn apply(
     Ok(())
 }
 
-/// What the log changes in the record that holds `id`. Its identifiers may have been unlinked since the backup, and then
-/// the opt-out of any of them counts, as in a merge.
+/// The change that brings a record's consent up to date with the log; `None` if it already is. The record's identifiers may
+/// have been unlinked since the backup and now disagree. An opt-out by any of them then wins, as in a merge.
 fn change_of(
     record: &CustomerState,
     before: Consent,
@@ -162,7 +163,8 @@ fn change_of(
         opt_out.or(consent)?,
     );
     if let Some(at) = consent.filter(|_| consent != before.resubscribed_at) {
-        // Backdate future consent here, because the owner does that only if the restored shard's own time is in the future.
+        // Correct consent that a wrong clock dated in the future. The shard's owner would do so only if the restored shard's
+        // own time were in the future too.
         let dated = match Time(at) {
             at if at == UNKNOWN_TIME || clock::is_future(at.0) => {
                 consent::given_between(UNKNOWN_TIME, clock::wall())
@@ -175,7 +177,7 @@ fn change_of(
 }
 
 impl Restore<'_> {
-    /// A record, or a new tombstone if there is none, and its packed form if it is evicted.
+    /// Like `record`, but returns a new tombstone if the record does not exist.
     fn record_or_new(&self, id: RecordId) -> Result<(CustomerState, Option<Bytes>), String> {
         let (record, packed) = self.record(id)?;
         let vacant = || CustomerState::new(String::new(), Customer::new(id.key()), 0);
@@ -248,7 +250,7 @@ impl Restore<'_> {
         let customers = machine.state.lock().customers;
         let verdict = self.decide(who, record.last, cause, change, returned);
         let mut state = machine.state.lock();
-        // A tombstone is counted when it becomes a customer.
+        // Undo any change to the customer count: a tombstone is counted later, when it becomes a real customer.
         state.customers = customers;
         state.pack_idle(tokio::time::Instant::now(), 1);
         match verdict? {

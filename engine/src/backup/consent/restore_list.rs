@@ -1,7 +1,7 @@
 //! Brings a backup's suppression list up to date with the consent log and the erasures that followed it.
 //!
-//! The log's changes come in any order and may be repeated. An entry stays unless a removal is later both in the catalog's
-//! log and by the clock, because a cluster that was set back to copies of its disks uses log indexes twice.
+//! The log's changes come in any order and may be repeated. An entry stays unless a removal is later both in the catalog's log
+//! and by the clock, because a cluster that was rolled back to disk snapshots reuses log indexes.
 
 use super::Logs;
 use super::list_changes::address_hash;
@@ -32,7 +32,7 @@ fn hashed_form(hash: u128) -> String {
     format!("{HASHED}{hash:032x}")
 }
 
-/// When something happened to an entry.
+/// The catalog log index and time at which a suppression was added or removed.
 #[derive(Clone, Copy)]
 struct Stamp {
     index: u64,
@@ -44,11 +44,11 @@ fn any_after(stamps: Option<&Vec<Stamp>>, listed: Stamp) -> bool {
     stamps.any(|stamp| stamp.index > listed.index && stamp.at >= listed.at)
 }
 
-/// What one cluster removed from its list.
+/// The removals from the suppression list in one cluster's consent log.
 #[derive(Default)]
 struct Removals<'a> {
     entries: HashMap<Key<'a>, Vec<Stamp>>,
-    /// The replacements of whole lists, by workspace. The empty name stands for all workspaces.
+    /// When each workspace's whole list was cleared or replaced by a snapshot. The empty name stands for all workspaces.
     lists: HashMap<&'a str, Vec<Stamp>>,
 }
 
@@ -77,8 +77,8 @@ impl<'a> Removals<'a> {
         any_after(self.entries.get(&key), listed) || self.replace(key.0, listed)
     }
 
-    /// Whether an entry was explicitly removed after `at`. Snapshots are ignored, because the entry comes from outside this
-    /// cluster's log.
+    /// Whether an entry was explicitly removed at or after `at`. Use this for entries from other clusters or from erasures:
+    /// their absence from a snapshot of this cluster's list does not mean that they were removed.
     fn remove_after(&self, key: Key<'a>, at: i64) -> bool {
         any_after(self.entries.get(&key), Stamp { index: 0, at })
     }
@@ -94,8 +94,8 @@ fn survivors<'a>(
         let (index, at) = (change.index, change.at);
         for entry in &change.listed {
             let key = key_of(&change.workspace, entry);
-            // Date a snapshot's entry by when it was added, because a lagging replica's snapshot can be newer than a removal
-            // that it lacks.
+            // For an entry in a snapshot, compare removals with the time at which the entry was added. A lagging replica can
+            // take its snapshot after a removal and still include the entry.
             let since = if change.replaces { entry.at } else { at };
             if !removals.remove(key, Stamp { index, at: since }) {
                 each(key, entry.at, Stamp { index, at });
@@ -241,7 +241,7 @@ pub fn apply(list: &mut Suppressions, position: u64, logs: &Logs, erasures: &[Er
     unnamed
 }
 
-/// The addresses that a restore has listed by their hashes.
+/// The hashes of suppressed addresses that a restore has added without knowing the addresses themselves.
 #[derive(Default)]
 pub struct Unnamed(BTreeSet<u128>);
 
@@ -348,7 +348,7 @@ mod tests {
             (true, &[(11, 21, 's')], &[], false),
             (true, &[(11, 21, 'S')], &[], true),
             (true, &[(11, 25, 'S'), (12, 22, '-')], &[], false),
-            // The cluster was set back after the removal.
+            // The cluster was rolled back after the removal, so the later addition has a lower log index.
             (true, &[(15, 21, '-'), (11, 30, '+')], &[], true),
             (true, &[], &[(11, 21, '-'), (12, 22, 's')], true),
             (false, &[(12, 22, 's')], &[(11, 21, '+')], true),

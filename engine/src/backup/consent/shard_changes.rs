@@ -17,7 +17,7 @@ use std::ops::Bound;
 
 /// How many changes a shard's journal holds.
 const JOURNAL_CHANGES: usize = 8_192;
-/// How many hashes are listed under one lock.
+/// How many customer hashes are copied each time the shard's lock is taken.
 const HASHES_AT_ONCE: usize = 4_096;
 
 /// The hashes of the customers whose consent changed.
@@ -73,14 +73,16 @@ pub fn candidates(machine: &ShardMachine, after: u64) -> Vec<u64> {
     }
 }
 
-/// Adds the customers of a hash to a span, if their consent has changed since it began. Blocks.
+/// Adds the customers with this hash to `span`, a segment of the consent log, if their consent has changed since the log index
+/// `span.after`. Blocks.
 ///
 /// # Errors
 /// The customers or their history cannot be read.
 pub fn collect(machine: &ShardMachine, hash: u64, span: &mut ConsentSpan) -> Result<(), ReadError> {
     let (bucket, _) = read::bucket(machine, hash)?;
     let after = span.after;
-    // A record that was merged away has passed its consent on, but its history still has the signals.
+    // Include records that have been merged into another. The surviving record has their consent now, but the consent signals
+    // are still in their own history.
     let was_merged = |record: &CustomerState| {
         let latest = record.recent.back();
         record.pointer().is_some() && latest.is_some_and(|signal| signal.index > after)
@@ -99,12 +101,12 @@ pub fn collect(machine: &ShardMachine, hash: u64, span: &mut ConsentSpan) -> Res
     Ok(())
 }
 
-/// What a record's decisions did to its consent.
+/// The consent changes found in one record's decisions.
 #[derive(Default)]
 struct Changes {
     any: bool,
     signals: Vec<stored::ConsentSignal>,
-    /// The time of the consent that a signal gave at this record, and of its decision.
+    /// If a signal to this record gave consent: when the consent occurred, and when it was decided.
     given: Option<(Time, Time)>,
     /// The keys of the records that were merged into this one after the consent was given.
     merged_since: Vec<Identifier>,

@@ -6,7 +6,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{Access, AccessChange, Account, Catalog, Credential, Principal};
 use sojourn_proto::v1::{Grant, Profile, RestoreInfo};
 
-/// Sessions are left out, because every restore ends them.
+/// The service accounts' tokens. Sessions are left out, because every restore ends them.
 fn tokens(state: &AccessState) -> impl Iterator<Item = &Credential> {
     let all = state.credentials().map(|credential| &**credential);
     all.filter(|credential| TokenKind::of(&credential.id) == Some(TokenKind::Service))
@@ -150,7 +150,8 @@ fn restricted(before: &Principal, backup: &AccessState, later: &AccessState) -> 
     kept.grants
         .retain(|grant| after.grants.contains(grant) || allows(later, after, grant));
     if kept.grants != before.grants {
-        // Someone who was demoted gets their new profile.
+        // A principal who was demoted after the backup has just lost their old grant, so give them the lesser grant that
+        // replaced it.
         for grant in after
             .grants
             .iter()

@@ -17,7 +17,7 @@ const MOBILE_DIGITS: [(&str, &str); 2] = [("52", "1"), ("54", "9")];
 /// Brazil added a 9 after the area code of mobile numbers, which older WhatsApp accounts lack.
 const BRAZIL: &str = "55";
 
-/// In order of calling code, with each code's main country first.
+/// All countries, sorted by calling code. Among countries that share a code, the main one comes first.
 static COUNTRIES: LazyLock<Vec<Country>> = LazyLock::new(|| {
     // Keep only countries. The database's other entries are services, such as satellite phones.
     let countries = DATABASE.iter().filter(|rules| rules.id().len() == 2);
@@ -106,7 +106,8 @@ impl Country {
         all.filter(|number| is_valid(number)).collect()
     }
 
-    /// The digits that can follow the calling code of a number that is written as `digits` in this country.
+    /// The possible national parts (after the calling code) of a number written as `digits`: with and without the trunk prefix
+    /// and optional mobile digits.
     fn variants(&self, digits: &str) -> BTreeSet<String> {
         let mut all = BTreeSet::from([digits.to_owned()]);
         // Italy and a few others have no trunk prefix, and the zero belongs to the number.
@@ -140,7 +141,7 @@ fn is_valid(international: &str) -> bool {
     })
 }
 
-/// Completes a bare number, if it can mean only one number in the `home` country.
+/// Converts a number without a `+` to international form, if it can mean only one number in the `home` country.
 pub fn complete(phone: Phone, home: Option<&Country>) -> Phone {
     let (Phone::Bare(digits), Some(home)) = (&phone, home) else {
         return phone;

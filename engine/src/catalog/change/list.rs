@@ -1,7 +1,7 @@
 //! Combines concurrent changes to the suppression list, such as the bounces and opt-outs of a mailing, into one log entry.
 //!
-//! Each caller prepares its own change from a draft that includes the earlier changes of the batch, so the results and
-//! audit rows are the same as if they had taken turns.
+//! Each caller prepares its own change from a draft that includes the earlier changes of the batch, so the results and audit
+//! rows are the same as if the changes had been committed one at a time.
 
 use super::{Catalog, ChangeError, not_owner};
 use crate::catalog::CatalogState;
@@ -19,9 +19,9 @@ const BATCH_SUPPRESSIONS: usize = 1_000;
 
 /// Describes a change to the suppression list before it is prepared.
 pub struct ListRequest {
-    /// The workspace whose list changes.
     pub workspace: String,
-    /// Whether the change removes entries. Removals and additions never share a log entry, because apply would reorder them.
+    /// Whether the change removes entries. Removals and additions never share a log entry, because the state machine applies
+    /// all of an entry's removals before its additions.
     pub removes: bool,
     /// The number of addresses.
     pub addresses: usize,
@@ -29,7 +29,7 @@ pub struct ListRequest {
 
 pub(super) type Queue = Batcher<ListRequest, Result<Seat, ChangeError>>;
 
-/// A caller's place in a batch.
+/// The handle through which a caller adds its change to a batch, and learns the outcome.
 #[derive(Clone)]
 pub(super) struct Seat {
     /// The change that the batch's callers build together; `None` once the batch is closed.
@@ -41,7 +41,8 @@ pub(super) struct Seat {
 
 struct Draft {
     state: Arc<CatalogState>,
-    /// The latest change. The next caller applies it to `state`, so a lone caller copies nothing.
+    /// The latest change, which is not in `state` yet. The next caller applies it, so a batch with a single caller never clones
+    /// the catalog.
     latest: Option<SuppressionChange>,
     combined: Option<SuppressionChange>,
     rows: Vec<AuditRow>,

@@ -29,7 +29,7 @@ struct Copied {
 }
 
 impl Rehearsal {
-    /// Runs a future with a copy of this state, whose view may be behind.
+    /// Runs a future against a private copy of `state`. `view` is rebuilt first if it is out of date.
     pub(super) async fn run<F: Future>(
         state: Arc<CatalogState>,
         view: Arc<View>,

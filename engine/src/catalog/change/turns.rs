@@ -1,7 +1,8 @@
-//! Decides who may propose next. A turn lasts until its entries are applied.
+//! Serialises catalog changes fairly. A *turn* is the exclusive right to propose, and lasts until the proposed entries are
+//! applied.
 //!
-//! Each kind of change queues in a lane of its own, and only the head of a lane competes for the turn. However many
-//! requests of one kind arrive, another kind waits for at most one of their turns.
+//! Each kind of change waits in its own queue, or *lane*, and only the head of each lane competes for the turn. However many
+//! requests of one kind arrive, another kind waits for at most one of them.
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;

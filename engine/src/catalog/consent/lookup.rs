@@ -14,7 +14,7 @@ use sojourn_proto::v1::{
 };
 use std::collections::BTreeSet;
 
-/// A message whose consent is in question.
+/// The details of a message that a consent check needs.
 pub struct Inquiry<'a> {
     /// The customer whose journey sends the message.
     pub customer: &'a Customer,
@@ -43,7 +43,8 @@ fn is_opt_out(entry: &Suppression) -> bool {
     entry.reason() == SuppressionReason::Unsubscribed
 }
 
-/// The opt-out of a customer's email address covers every channel, but a STOP reply covers only its number.
+/// Whether an entry opts the customer out of every channel. An opt-out of their email address does, but a STOP reply covers
+/// only its phone number.
 fn is_full_opt_out(entry: &Suppression, customer: &Customer) -> bool {
     is_opt_out(entry)
         && addresses_of(customer, EMAIL).contains(&entry.address)
@@ -146,7 +147,7 @@ impl CatalogState {
         }
     }
 
-    /// Predicts the check before sending from this copy of the list.
+    /// Predicts the consent check before sending, using this replica's possibly stale suppression list.
     pub fn objection(
         &self,
         workspace: &str,

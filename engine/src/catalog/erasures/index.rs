@@ -1,9 +1,10 @@
-//! Finds the IDs of erasures without reading their receipts. Texts are indexed by hash, so callers check each result.
+//! A secondary index that finds erasure IDs without decoding the receipts. Terms are indexed by hash, so callers must check
+//! each result for collisions.
 
 use crate::catalog::packed::PackedMap;
 use sojourn_proto::stored::Erasure;
 
-/// The bytes of a key before the erasure's ID.
+/// The length of an index key's prefix: one byte for the kind of term and eight for its value. The erasure's ID follows.
 const PREFIX_BYTES: usize = 9;
 /// Sorts after every ID, because UTF-8 never contains this byte.
 pub(super) const AFTER_ALL_IDS: &[u8] = &[0xff];

@@ -3,10 +3,10 @@
 use sojourn_proto::stored::Erasure;
 use std::sync::Arc;
 
-/// The number of erasures at which a run is split.
+/// A chunk of [`OpenErasures`] is split when it exceeds this many erasures.
 const RUN_ERASURES: usize = if cfg!(test) { 4 } else { 512 };
 
-/// Erasures in order of ID, in non-empty runs that clones share.
+/// Erasures sorted by ID, in non-empty chunks (runs). Clones share the chunks, so a change copies only one.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OpenErasures(Vec<Arc<Vec<Arc<Erasure>>>>);
 
@@ -16,7 +16,7 @@ impl OpenErasures {
         all.map(|erasure| &**erasure)
     }
 
-    /// The run in which an ID belongs and its position there, unless there are no runs.
+    /// The index of the chunk in which `id` belongs, and the result of searching it; `None` if there are no chunks.
     fn find(&self, id: &str) -> Option<(usize, Result<usize, usize>)> {
         let run = self.0.get(1..)?.partition_point(|run| *run[0].id <= *id);
         Some((run, self.0[run].binary_search_by_key(&id, |e| &e.id)))

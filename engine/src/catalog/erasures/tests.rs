@@ -55,7 +55,8 @@ fn lookups_find_what_a_scan_finds() {
     }
 }
 
-/// Level 8 replicas visit every erasure, and must reach the same state.
+/// Replicas at feature level 8 scan every erasure when they record a backup, so the indexed version must produce the same
+/// state.
 #[test]
 fn a_backup_changes_what_a_scan_would_change() {
     let mut erasures = filled();

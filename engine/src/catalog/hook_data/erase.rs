@@ -1,8 +1,9 @@
 //! Removes erased customers from the data of hooks.
 //!
-//! Nobody knows whom a dropped event is about, so an erasure deletes all of its workspace's. Waiting events would normally
-//! be delivered moments later, so they go only if they lead to the customer, or if [`HookData::plan_erasure`] finds the
-//! customer in them. The others are deleted instead of dropped if their wait ends.
+//! A dropped event has no known customer, so an erasure deletes all of the workspace's dropped events. Waiting events are
+//! usually delivered moments later, so they are deleted only if they would be routed to the erased customer, or if
+//! [`HookData::plan_erasure`] finds the customer in their content. The remaining waiting events are marked as disposable: if
+//! they time out, they are deleted rather than kept for replay.
 
 use super::{HookData, OfHook};
 use crate::erasure::{RecordId, hashed_address};
@@ -10,10 +11,12 @@ use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::{Erasure, KeptEvent};
 use std::collections::BTreeSet;
 
-/// The time up to which data can belong to an erasure's customer, rather than to the same person after a return.
+/// The latest time of the data that an erasure deletes. Anything newer was received after the erasure, when the person
+/// returned.
 pub fn covered_until(erasure: &Erasure) -> i64 {
     match (erasure.inactive_before, erasure.removed_at) {
-        // Erasures for inactivity run daily, so they cover only data up to their cutoff. Their customers have sent nothing since.
+        // An erasure for inactivity covers only data up to its cutoff, since its customers have sent nothing later. These
+        // erasures run daily, and would otherwise keep deleting other people's recent events.
         (Some(cutoff), _) => cutoff,
         (None, 0) => i64::MAX,
         (None, at) => at,

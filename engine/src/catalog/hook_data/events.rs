@@ -1,4 +1,4 @@
-//! A list of the events that a hook keeps, in the order in which they joined it.
+//! A hook's list of undelivered events, in insertion order.
 
 use crate::catalog::packed::{PackedMap, unpack};
 use bytes::Bytes;
@@ -9,10 +9,10 @@ use sojourn_proto::stored::KeptEvent;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct EventList {
     by_number: PackedMap,
-    /// The `kept_at` of each number, which can be read without decoding an event.
+    /// Maps each event's number to its `kept_at`, so that expiry need not decode events.
     times: PackedMap,
     fingerprints: PackedMap,
-    /// The key of each record that an event is about, followed by the event's number.
+    /// An index by external record. Each key is a record's key followed by the number of an event about it.
     by_record: PackedMap,
     /// The numbers of the waiting events whose record has a customer.
     ready: PackedMap,
@@ -85,7 +85,7 @@ impl EventList {
         };
     }
 
-    /// Adds an event, and returns false if the list already has another delivery of it.
+    /// Adds an event. Returns false, and adds nothing, if an event with the same fingerprint is already listed.
     pub(super) fn insert(&mut self, event: &KeptEvent) -> bool {
         let fingerprint = event.fingerprint.to_be_bytes();
         if self.fingerprints.insert(&fingerprint, &[]).is_some() {

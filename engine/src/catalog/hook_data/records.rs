@@ -1,7 +1,7 @@
-//! One hook's records, and the customers who have had each of them.
+//! Maps a hook's external records, such as orders, to their customers.
 //!
-//! A record keeps its links with their times rather than its current customers. The result then does not depend on the
-//! order of arrival, and an event that is delivered again goes where it went the first time.
+//! Each record keeps a timestamped history of its links to customers, rather than only the current ones. Routing therefore does
+//! not depend on the order in which requests arrive, and a redelivered event goes to the same customer as before.
 
 use crate::catalog::packed::{PackedMap, unpack};
 use crate::erasure::RecordId;
@@ -15,9 +15,9 @@ const LINKS: usize = 32;
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Records {
     all: PackedMap,
-    /// The time of each record's last link, followed by its key.
+    /// An index for expiry. Each key is the time at which a record was last linked, followed by the record's key.
     by_age: PackedMap,
-    /// The ID of each linked customer, followed by the record's key.
+    /// An index for erasure. Each key is a customer's ID followed by the key of a record linked to them.
     by_customer: PackedMap,
     bytes: usize,
 }
@@ -40,7 +40,8 @@ fn customer_keys(workspace: &str, record: &HookRecord) -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// Orders links by time. A removal wins a tie, and no tie is left to the order of arrival.
+/// The sort key for links. At equal times a removal sorts last, and so wins. Remaining ties are broken by customer rather than
+/// by arrival.
 fn rank(link: &RecordLink) -> (i64, bool, Option<(&str, &str)>) {
     let customer = link.customer.as_ref();
     let customer = customer.map(|key| (key.name.as_str(), key.value.as_str()));
@@ -149,7 +150,7 @@ impl Records {
         Some((i64::from_be_bytes(*time), key))
     }
 
-    /// The time of the last link of the least recently linked record.
+    /// When the least recently linked record was last linked.
     pub fn oldest_time(&self) -> Option<i64> {
         self.oldest().map(|(time, _)| time)
     }
@@ -160,8 +161,8 @@ impl Records {
         self.remove(workspace, &key).map(|record| record.key)
     }
 
-    /// Removes a customer from their links up to a time. The links stay, so that later events about those records are
-    /// discarded instead of kept.
+    /// Clears an erased customer's key from their links up to `until`. The anonymous links stay, so that later events about
+    /// those records are discarded instead of waiting for a customer.
     pub fn erase(&mut self, workspace: &str, id: RecordId, until: i64) {
         let prefix = customer_prefix(id);
         let found = self.by_customer.ascending(&prefix);

@@ -1,15 +1,16 @@
-//! Finds the events that concern a person. This reads every event, so it blocks, and apply never calls it.
+//! Finds the stored hook events that concern a person. The search reads every event, so it blocks and must not run in the state
+//! machine.
 
 use super::{HookData, covered_until};
 use crate::erasure::matcher::{Content, Match, Person};
 use sojourn_proto::stored::{Erasure, HookDataChange, KeptEvent};
 use std::collections::BTreeMap;
 
-/// A waiting or dropped event, ready to be matched.
+/// A waiting or dropped event, with its content prepared for searching.
 pub struct Kept<'a> {
     /// The name of the hook that received the event.
     pub hook: &'a str,
-    /// Whether the event waits for its record's customer, rather than for a replay.
+    /// True for an event in the hook's waiting list, and false for one in its dropped list.
     pub is_waiting: bool,
     pub event: KeptEvent,
     content: Content,
@@ -18,7 +19,8 @@ pub struct Kept<'a> {
 }
 
 impl Kept<'_> {
-    /// Whether and how the event concerns a person. An event for another customer only mentions them.
+    /// How certainly the event is about `person`, if at all. If it is routed to another customer, a mention of the person is
+    /// only a possible match.
     pub fn concerns(&self, person: &Person) -> Option<Match> {
         let found = person.find_in(&self.content);
         let mut recipients = self.recipients.iter().filter_map(|key| person.find_in(key));
@@ -74,7 +76,8 @@ impl HookData {
         })
     }
 
-    /// The changes that delete erased people's events, and how many uncertain matches each erasure leaves, by its ID.
+    /// Returns the changes that delete the events that are certainly about erased people and, by erasure ID, the number of
+    /// uncertain matches that are kept.
     pub fn plan_erasure(
         &self,
         erasures: &[Erasure],

@@ -9,7 +9,7 @@ use sojourn_journey::feature::Feature;
 use sojourn_proto::stored::catalog_change::Change;
 use sojourn_proto::stored::{self, CatalogDraft, paths_change, workspace_change};
 
-/// A definition's record after a change.
+/// A definition's updated drift record, and whether the definition still exists after the change.
 pub(super) struct Edit {
     record: CatalogDraft,
     exists: bool,
@@ -98,7 +98,7 @@ impl CatalogState {
                 let new = c.workspace.clone().unwrap_or_default();
                 let old = self.workspaces.get(&new.name).cloned();
                 let old = old.unwrap_or_else(|| with_defaults(&new.name));
-                // The list is fixed, because replicas of different releases must agree.
+                // Don't add settings to this list: replicas on different releases must record the same edits.
                 let keys = [
                     ("time_zone", old.time_zone != new.time_zone),
                     ("locale", old.locale != new.locale),

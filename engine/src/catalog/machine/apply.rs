@@ -35,7 +35,7 @@ impl CatalogState {
         self.entry_caps.expire(Time(at));
         let position = match change.change {
             Some(change) => self.dispatch(index, at, actor, change)?,
-            // The replica has already stopped if this version does not know the change.
+            // Not reached for log entries: the replica panics on an unknown change before it gets here.
             None => Advance,
         };
         if matches!(position, Advance) {
@@ -176,7 +176,8 @@ impl CatalogState {
             restored.suspended = false;
         }
         self.repeats = Vec::new();
-        // A restore can raise the feature level without a log entry, so check here whether the corrected rules now apply.
+        // A restore can raise the feature level without going through `raise_level`, so check for `Feature::Corrections` here
+        // too.
         self.adopt_corrections(index, at);
         if Feature::Audiences.is_available_at(self.cluster.level) {
             let position = index;
@@ -264,7 +265,8 @@ impl CatalogState {
         Ok(if is_same { Keep } else { Advance })
     }
 
-    /// Does nothing if the dashboard has since been saved or deleted.
+    /// Sets the signal types that a dashboard needs recorded, unless the dashboard has been saved again or deleted since they
+    /// were computed.
     fn set_dashboard_types(&mut self, new: stored::CatalogDraft) -> Position {
         let old = self.dashboards.get(&new.workspace, &new.journey);
         let Some(old) = old.filter(|old| old.revision == new.revision) else {

@@ -11,7 +11,7 @@ use std::sync::Arc;
 const FORMAT: u8 = 1;
 /// The size of a chunk of the checkpoint.
 const CHUNK_BYTES: usize = 16 << 10;
-/// The size of a piece of the history's copy, before compression.
+/// The uncompressed size of the pieces in which the history store keeps its copy of the catalog.
 const PIECE_BYTES: usize = 256 << 10;
 
 fn encode(catalog: &CatalogParts, size: usize) -> impl Iterator<Item = Vec<u8>> + Send + use<> {
@@ -56,7 +56,7 @@ impl Cut for CatalogCut {
     }
 
     fn next_chunk(&mut self) -> Option<Vec<u8>> {
-        // The leading byte is 0 in a cut's first chunk, and 1 in the others.
+        // The leading byte is 0 in a checkpoint's first chunk, and 1 in the others.
         let marker = u8::from(self.chunks.is_some());
         let start = || -> Pieces { Box::new(encode(&self.state.to_parts(), CHUNK_BYTES)) };
         let chunk = self.chunks.get_or_insert_with(start).next()?;

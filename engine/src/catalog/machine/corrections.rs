@@ -1,5 +1,5 @@
-//! Records when the cluster adopts the corrected rules for reading values, so that every node switches at the same
-//! catalog position.
+//! Records when an upgraded cluster switches from `Rules::Earlier` to `Rules::Current` for interpreting values in expressions,
+//! so that every node switches at the same catalog position.
 
 use super::CatalogState;
 use sojourn_journey::feature::Feature;
@@ -24,7 +24,7 @@ impl CatalogState {
         }
     }
 
-    /// The rules with which audiences read values.
+    /// Whether audience conditions interpret values by the earlier or the current rules.
     pub fn rules(&self) -> Rules {
         self.corrected.map_or(Rules::Earlier, |_| Rules::Current)
     }

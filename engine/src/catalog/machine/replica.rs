@@ -13,7 +13,8 @@ use sojourn_proto::stored;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// The bytes of suppressions, erasures and hook data that add one interval to the time between checkpoints.
+/// For every this many bytes of suppressions, pictures, erasures and hook data, checkpoints are spaced one base interval
+/// further apart.
 const BYTES_PER_INTERVAL: usize = 4 << 20;
 
 impl Machine for CatalogMachine {
@@ -95,7 +96,7 @@ impl Machine for CatalogMachine {
             return Ok(None);
         };
         self.set(reader.finish()?);
-        // The caller rejects a manifest that cannot be decoded.
+        // A decoding error is ignored here, because the caller decodes the manifest too and rejects it.
         let at = decode_cover(&manifest).ok().and_then(|cover| cover.at);
         *self.list_journal.lock() = ListJournal::starting_after(at.map_or(0, |at| at.index));
         Ok(Some(Rebuilt { manifest }))

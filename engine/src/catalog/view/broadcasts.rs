@@ -20,7 +20,7 @@ pub(super) fn add(view: &mut View, state: &CatalogState, old: &View) {
             .filter(|w| w.formats == to.formats && old.rules == view.rules);
         let before = earlier.and_then(|w| w.journeys.get(&name));
         let record = earlier.and_then(|w| w.broadcasts.get(&broadcast.name));
-        // Rescheduling can change the journey's text.
+        // Reuse the compiled journey only if its text is unchanged, since rescheduling a broadcast can rewrite it.
         let before =
             before.filter(|_| record.is_some_and(|old| old.journey_text == broadcast.journey_text));
         let journey = match before.zip(record) {
@@ -69,7 +69,8 @@ fn generated(broadcast: &CatalogBroadcast) -> CatalogJourney {
     let state = match broadcast.state() {
         BroadcastState::Sending => v1::JourneyState::Active,
         BroadcastState::Paused => v1::JourneyState::Held,
-        // Executions that wait for their local time run to their end, where the check before sending stops their email.
+        // The broadcast has ended. Executions that are still waiting for their local send time run to completion, and the check
+        // before sending withdraws their email.
         _ => v1::JourneyState::Draining,
     };
     let version = CatalogVersion {

@@ -49,7 +49,8 @@ pub(super) fn open(cluster_key: &[u8], kind: LinkKind, token: &str) -> Option<Ve
     BASE64.decode(payload).ok()
 }
 
-/// The salt is a MAC of the text, so each key encrypts only one text and the nonce can be fixed.
+/// Derives the encryption key for one token from its salt. The salt is a MAC of the plaintext, so each key encrypts only one
+/// plaintext and a fixed nonce is safe.
 fn cipher(cluster_key: &[u8], kind: LinkKind, salt: &[u8]) -> Option<(LessSafeKey, Nonce)> {
     let key = keyed(cluster_key, &["mail key", kind.word(), &hex::encode(salt)]);
     let key = UnboundKey::new(&CHACHA20_POLY1305, &key).ok()?;

@@ -23,7 +23,7 @@ pub(super) struct Health {
     last_sent: Option<Instant>,
     /// The number of first attempts that the relay has deferred since it last accepted a message.
     deferrals: u32,
-    /// The first and latest time of the relay's failures since it last accepted a message, and the latest error.
+    /// Set while the relay is failing: the time of the first failure, the time of the latest, and the latest error.
     failing: Option<(Time, Time, String)>,
 }
 
@@ -61,7 +61,7 @@ impl Relay {
         }
     }
 
-    /// Drops the reply that the last error quotes, after an erasure.
+    /// Removes the relay's quoted reply from the last error, because it may contain an erased customer's address.
     pub fn forget_quote(&self) {
         self.limiter.forget_quote();
         if let Some((_, _, error)) = &mut self.health.lock().failing {
@@ -69,7 +69,7 @@ impl Relay {
         }
     }
 
-    /// Ends a turn in which the relay accepted a message.
+    /// Records that the relay accepted a message, and frees the message's slot in the limiter.
     pub(in crate::actions::email) fn accepted(&self, turn: Turn) {
         let mut health = self.health.lock();
         health.sent += 1;
@@ -79,7 +79,7 @@ impl Relay {
         turn.ended(EndpointHealth::Done);
     }
 
-    /// Ends a turn that failed, and returns the error for the timeline.
+    /// Records a failed attempt, frees its slot in the limiter, and returns the error text for the timeline.
     pub(in crate::actions::email) fn failed(
         &self,
         turn: Turn,

@@ -15,9 +15,10 @@ pub const PASSWORD_SECRET: &str = "email_relay_password";
 
 /// The password of a relay that is not in the configuration.
 pub enum Password {
-    /// Entered for a test.
+    /// A password that a user has entered to test settings before saving them.
     Entered(String),
-    /// Read from a snapshot of the secrets, so that an old relay is never sent the password of its replacement.
+    /// A stored password. It is read from a snapshot of the secrets, so that an old relay is never sent its replacement's
+    /// password.
     Stored(SecretReader),
 }
 
@@ -30,7 +31,7 @@ impl Password {
     }
 }
 
-/// A node's relay, and its stand-in for sandboxes. Both follow the saved settings.
+/// A node's real relay, and the inbox relay that sandboxes use. Both are rebuilt when the saved settings change.
 pub struct Relays {
     catalog: Arc<Catalog>,
     config: RelayConfig,

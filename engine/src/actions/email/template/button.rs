@@ -7,7 +7,7 @@ use pulldown_cmark::{Event, Tag, TagEnd, html};
 pub(super) const MARK: &str = "{.button}";
 /// Identifies a button in the generated HTML.
 pub(super) const CLASS: &str = "sojourn-button";
-/// The approximate memory for a button's markup, as events and as HTML.
+/// The approximate memory that one button takes during rendering, which is charged to the message's budget.
 pub(super) const BYTES: usize = 1_500;
 
 // Outlook for Windows ignores a link's padding. There, wide spaces and raised text give the button the same size.

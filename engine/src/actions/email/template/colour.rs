@@ -32,7 +32,7 @@ impl Colour {
         }
     }
 
-    /// The colour of a label on this background.
+    /// The text colour, white or black, that is readable on this background.
     pub fn label(self) -> Colour {
         match self.contrast_with_white() >= READABLE {
             true => Colour::WHITE,

@@ -4,7 +4,7 @@ use super::language::{is_right_to_left, primary};
 use sojourn_journey::template::html::{self, Token};
 use sojourn_journey::template::{CLOSE, OPEN};
 
-/// Whether a text is an HTML document. Comments and the markers of Liquid tags may come first.
+/// Whether `text` is a whole HTML document. Comments and placeholders for Liquid tags may precede its first tag.
 pub(super) fn is_document(text: &str) -> bool {
     // Text and markup between Liquid tags may belong to a `capture` rather than to the message.
     let (mut after_liquid, mut at_start) = (false, true);

@@ -1,4 +1,4 @@
-//! Closes the empty lines that would break Markdown apart.
+//! Removes blank lines that would split a Markdown table, list or HTML block in two.
 
 use sojourn_journey::template::html::{self, Token};
 use sojourn_journey::template::{Budget, OverBudget};
@@ -39,7 +39,7 @@ pub(super) fn close_in_tables_and_lists(text: &str, budget: &Budget) -> Result<S
     Ok(closed)
 }
 
-/// Whether a line is the one below a table's heading.
+/// Whether a line is a table's delimiter row, such as `|---|---|`.
 fn is_rule(line: &str) -> bool {
     line.contains('|') && line.contains('-') && line.trim().chars().all(|c| "|:- \t".contains(c))
 }

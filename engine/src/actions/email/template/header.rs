@@ -39,8 +39,8 @@ pub(super) struct Sections<'a> {
 }
 
 impl<'a> Sections<'a> {
-    /// The header ends at the first empty line. If it starts with `Subject:`, it has only that line: such templates have
-    /// never needed the empty line, so whatever follows is the message.
+    /// Splits a template at its first empty line. If the first line is `Subject:`, the header is only that line and the body
+    /// follows directly, because such templates have never needed the empty line.
     pub fn split(text: &'a str, syntax: Syntax) -> Result<Sections<'a>, String> {
         let mut body = text.trim_start_matches('\u{feff}').trim_start();
         let mut values = BTreeMap::new();
@@ -88,7 +88,7 @@ impl<'a> Sections<'a> {
         body.trim_start_matches('\n').to_owned()
     }
 
-    /// Parses a header line's value. Errors call it `name`.
+    /// Parses a header line's value as a template. Error messages refer to the line as `name`.
     pub fn parse_line(&self, part: Part, name: &str, value: &str) -> Result<Template, SyntaxError> {
         Template::parse_as(value, self.syntax).map_err(|why| {
             let mut lines = self.text.lines().map(header_line);
@@ -102,7 +102,8 @@ impl<'a> Sections<'a> {
         colour.map_err(|why| SyntaxError::new(Part::Colour, why))
     }
 
-    /// Parses the body, in which `names` are defined. `part_of` gives a line's part, and its name in an error.
+    /// Parses the body as a template, with `names` as extra variables. For errors, `part_of` maps a line number to the part
+    /// that contains it, such as the footer, and to that part's name in the message.
     pub fn parse_body(
         &self,
         names: &[&str],

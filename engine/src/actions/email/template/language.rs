@@ -14,7 +14,8 @@ pub fn split_name(name: &str) -> (&str, Option<&str>) {
     split.map_or((name, None), |(default, tag)| (default, Some(tag)))
 }
 
-/// A name as it is stored: `welcome.pt_br` is `welcome.pt-BR`. A name without a valid language is returned as it is.
+/// Normalises the language tag in a template's name, so that `welcome.pt_br` becomes `welcome.pt-BR`. A name without a valid
+/// tag is unchanged.
 pub fn stored_name(name: &str) -> String {
     let (default, tag) = split_name(name);
     match tag.map(language_tag) {
@@ -35,7 +36,7 @@ pub fn language_tag(text: &str) -> Result<String, String> {
     })
 }
 
-/// The variants that suit a reader, best first.
+/// The language tags to try when choosing a template variant for a reader, best match first.
 pub(super) fn candidates(tag: &str) -> Vec<String> {
     let parts: Vec<&str> = tag.split('-').collect();
     let mut all = vec![tag.to_owned()];
@@ -60,7 +61,7 @@ fn script(tag: &str) -> Option<&str> {
     written.or_else(|| Some(chinese_script(tag)?[0]))
 }
 
-/// Whether two tags have the same language, and not different scripts.
+/// Whether two tags are variants of one language, such as `fr-FR` and `fr-BE`. Tags with different scripts are not.
 pub(super) fn are_siblings(a: &str, b: &str) -> bool {
     primary(a) == primary(b) && script(a).zip(script(b)).is_none_or(|(a, b)| a == b)
 }

@@ -29,7 +29,7 @@ pub struct Layout {
 enum Body {
     /// The header and footer of a layout from before feature level 9.
     Halves([Template; 2]),
-    /// Liquid, whose tags may enclose the message.
+    /// One Liquid template for the whole layout, so that a tag such as `{% if %}` can enclose `{{ content }}`.
     Whole(Template),
 }
 
@@ -87,7 +87,7 @@ impl Layout {
         }
     }
 
-    /// The HTML of the header and the footer, with their expressions as they are written.
+    /// The HTML of the header and the footer, with expressions left unevaluated.
     pub(super) fn unfilled_halves(&self) -> [String; 2] {
         let colour = self.colour.unwrap_or_default();
         let render = |marked: &Marked, text: &str| {
@@ -112,7 +112,7 @@ impl Layout {
         }
     }
 
-    /// The HTML, with its expressions as they are written.
+    /// The layout's HTML, with expressions left unevaluated.
     pub fn unfilled_html(&self) -> String {
         let style = Style {
             colour: self.colour.unwrap_or_default(),
@@ -168,7 +168,7 @@ pub(super) struct Style {
 }
 
 impl Style {
-    /// Webmail drops the root element, so the content carries its own direction.
+    /// Wraps right-to-left content in a `<div dir="rtl">`, because webmail clients strip the root element along with its `dir`.
     fn directed(self, content: &str) -> String {
         match self.right_to_left {
             true => format!("<div dir=\"rtl\">\n{content}</div>\n"),
@@ -246,7 +246,8 @@ img {{ max-width: 100%; height: auto; border: 0 }}
     )
 }
 
-/// Adds the text that mail clients show after the subject. Invisible padding keeps them from continuing with the message.
+/// Adds the preview text that mail clients show after the subject. Invisible padding stops them from filling the rest of the
+/// preview with the start of the body.
 pub(super) fn add_preheader(document: &mut String, preheader: &str) {
     let (mut position, mut body_start) = (0, None);
     for token in html::tokens(document) {

@@ -16,12 +16,12 @@ use sojourn_proto::stored::CatalogDraft;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock, Weak};
 
-/// The parsed forms of the texts that the catalog holds, by workspace and name. Clones share them.
+/// A cache of parsed templates and layouts, by workspace and name. Clones share the same cache.
 #[derive(Clone, Default)]
 pub struct Cache(Arc<Mutex<BTreeMap<(String, String), Entry>>>);
 
 struct Entry {
-    /// Identifies the revision, and expires when the catalog drops it.
+    /// The revision that was parsed. Once the catalog drops that revision, this entry can be evicted.
     saved: Weak<CatalogDraft>,
     parsed: Arc<OnceLock<Result<Source, String>>>,
 }
@@ -35,7 +35,7 @@ pub struct Library {
     cache: Cache,
 }
 
-/// The look of a sender's email, for the pages that it links to.
+/// The branding of an email, which its unsubscribe and preference pages reuse.
 #[derive(Clone, Debug, Default)]
 pub struct Brand {
     /// The sender's name.
@@ -66,17 +66,18 @@ impl Library {
         self.pictures.get(&self.workspace, name)
     }
 
-    /// Every text, sorted by name.
+    /// All templates and layouts, sorted by name.
     pub fn all(&self) -> impl Iterator<Item = &Arc<CatalogDraft>> {
         self.texts.of(&self.workspace)
     }
 
-    /// The text with this name.
+    /// Finds a template or layout by name.
     pub fn get(&self, name: &str) -> Option<&Arc<CatalogDraft>> {
         self.texts.get(&self.workspace, &stored_name(name))
     }
 
-    /// The variant for a language, or else the default. The name of a variant always means that variant.
+    /// The template's variant for `language`, or else its default. A name that already includes a language, such as
+    /// `welcome.de`, always selects that variant.
     pub fn choose(&self, name: &str, language: Option<&str>) -> Option<&Arc<CatalogDraft>> {
         let mut tags = language.into_iter().flat_map(candidates);
         let variant =
@@ -103,7 +104,7 @@ impl Library {
         let siblings = self.all().filter(|saved| {
             matches!(split_name(&saved.journey), (default, Some(tag)) if default == name && are_siblings(tag, wanted))
         });
-        // `fr-FR` comes before `fr-BE`.
+        // Prefer the region whose code matches the language, such as `fr-FR` over `fr-BE`.
         let home = format!("-{}", primary(wanted).to_ascii_uppercase());
         let sibling = siblings.min_by_key(|saved| !saved.journey.ends_with(&home));
         let is_foreign = || {
@@ -120,7 +121,7 @@ impl Library {
         sibling.filter(|_| is_foreign()).or(Some(chosen))
     }
 
-    /// The text with this name, and its variants.
+    /// The template or layout with this name, and its language variants.
     pub fn with_variants<'a>(
         &'a self,
         name: &'a str,
@@ -129,7 +130,8 @@ impl Library {
             .filter(move |saved| saved.journey == name || split_name(&saved.journey).0 == name)
     }
 
-    /// The syntax of `text` if it is saved as `name`. Saving or restoring an unchanged text keeps its meaning.
+    /// The syntax that `text` gets if it is saved as `name`. New text is Liquid. Text that equals a saved revision keeps that
+    /// revision's syntax, so saving or restoring it does not change its meaning.
     pub fn syntax_for(&self, name: &str, text: &str) -> Syntax {
         let saved = self.get(name).into_iter();
         let mut revisions = saved.flat_map(|now| std::iter::once(&**now).chain(&now.earlier));
@@ -185,7 +187,8 @@ impl Library {
     ) -> Result<Content, String> {
         let language = self.language(name, template, to);
         let wanted = match &language {
-            // A reader in Switzerland gets `brand.de-CH` around `welcome.de`.
+            // Choose the layout by the reader's regional tag if the language matches: a reader in Switzerland gets
+            // `brand.de-CH` around `welcome.de`.
             Language::Declared(own) => {
                 let reader = to
                     .language
@@ -196,7 +199,8 @@ impl Library {
             Language::Assumed(_) | Language::Unknown => to.language.as_deref(),
         };
         let layout = template.layout.as_ref().map(|layout| {
-            // A default template and a default layout are in the same language.
+            // Consider layouts for other regions only if the template is a language variant. A default template is assumed to
+            // be in the same language as the default layout.
             let closest = split_name(name)
                 .1
                 .and_then(|_| self.closest(layout, wanted, to));
@@ -228,7 +232,7 @@ impl Library {
         to.sender_language().filter(is_default)
     }
 
-    /// Whether the readers of some language get this template without an unsubscribe link.
+    /// Whether any language variant of a template would be sent without an unsubscribe link in either its body or its layout.
     pub fn lacks_unsubscribe_link(&self, name: &str) -> bool {
         let lacks = |saved: &Arc<CatalogDraft>| {
             self.parsed(saved)
@@ -245,7 +249,8 @@ impl Library {
         })
     }
 
-    /// The brand of a template and its layout. Without such a template, it is that of the workspace's only layout.
+    /// The branding of a template and its layout. If the template does not exist and the workspace has exactly one layout, that
+    /// layout is used.
     pub fn brand(&self, name: &str, language: Option<&str>) -> Brand {
         let template = match self.choose(name, language).map(|saved| self.parsed(saved)) {
             Some(Ok(Source::Template(template))) => Some(template),
@@ -279,7 +284,7 @@ fn first_image(library: &Library, html: &str) -> Option<String> {
         _ => None,
     })?;
     if let Some(name) = url.strip_prefix(pictures::SCHEME) {
-        // The pages are at `/mail/u/TOKEN`.
+        // The URL is relative to the unsubscribe page, which is at `/mail/u/TOKEN`.
         return library
             .picture(name)
             .map(|picture| format!("../..{}", pictures::path(picture)));

@@ -1,4 +1,5 @@
-//! Converts a template's Markdown to HTML. The parser sees only markers; the values go in afterwards.
+//! Converts a template's Markdown to HTML. The parser sees a marker in place of each value, and the values are inserted
+//! afterwards, so customer data is never parsed as Markdown.
 
 use super::colour::Colour;
 use super::markdown_cost::parse;
@@ -12,7 +13,7 @@ use sojourn_journey::template::{
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-/// Elements whose content authors indent.
+/// HTML elements whose content authors usually indent. Inside them, indentation does not start a Markdown code block.
 const CONTAINERS: [&str; 8] = [
     "table", "div", "center", "section", "article", "ul", "ol", "body",
 ];
@@ -90,7 +91,7 @@ impl Format {
                 events.push(event);
                 continue;
             }
-            // This also consumes the end of the block.
+            // The event that ends this loop is the code block's end tag, which is deliberately dropped too.
             while let Some(Event::Text(code)) = parser.next() {
                 let lines = code.lines().flat_map(|line| [line.trim_start(), "\n"]);
                 let flush: String = lines.collect();
@@ -135,7 +136,8 @@ fn containers_opened(event: &Event<'_>) -> isize {
     changes.sum()
 }
 
-/// Unlike in CommonMark, every line break is kept, as people expect in a letter.
+/// Renders Markdown events as HTML, with buttons and autolinks. Unlike CommonMark, this keeps every line break, as people
+/// expect in an email.
 fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<String, OverBudget> {
     // Collect autolinks from the source text, so that brackets which the author escaped are excluded.
     let autolinks = bracketed(&marked.text).map(|(_, inner)| inner).collect();
@@ -178,7 +180,8 @@ fn to_html(marked: &Marked, parsed: Vec<Event<'_>>, colour: Colour) -> Result<St
     Ok(body)
 }
 
-/// Each word in angle brackets that has a marker, with the position of its `<`.
+/// Finds possible autolinks such as `<{{ vars.url }}>`: words in angle brackets that contain a value's marker. Yields the
+/// offset of each `<` and the word.
 fn bracketed(text: &str) -> impl Iterator<Item = (usize, &str)> {
     text.match_indices('<').filter_map(|(start, _)| {
         let rest = &text[start + 1..];
@@ -188,8 +191,8 @@ fn bracketed(text: &str) -> impl Iterator<Item = (usize, &str)> {
     })
 }
 
-/// Adds a text in which each `<{{ vars.url }}>` has become a link. The parser recognises an autolink by its scheme, which
-/// it cannot see in a marker.
+/// Appends `text` to `events`, turning each `<{{ vars.url }}>` into a link. The parser cannot do this itself: it recognises an
+/// autolink by its scheme, and sees only a marker in place of the URL.
 fn push_autolinks(
     marked: &Marked,
     autolinks: &BTreeSet<&str>,

@@ -1,5 +1,5 @@
-//! Parses Markdown within a message's budget. The parser builds its whole tree before it returns an event, so that part is
-//! estimated from the text and paid in advance.
+//! Parses Markdown within a message's rendering budget. The parser builds its whole tree before it returns an event, so the
+//! tree's cost is estimated from the text and charged before parsing.
 
 use pulldown_cmark::{Event, Options, Parser, Tag, TextMergeStream};
 use sojourn_journey::template::{Budget, OverBudget};
@@ -7,7 +7,7 @@ use sojourn_journey::template::{Budget, OverBudget};
 const OPTIONS: Options = Options::ENABLE_TABLES.union(Options::ENABLE_STRIKETHROUGH);
 /// The size of a node in the parser's tree.
 const NODE_BYTES: usize = 48;
-/// The size of an event, in the two lists that hold it at a time.
+/// The memory charged for each parser event, which can be in two vectors at once.
 const EVENT_BYTES: usize = 160;
 /// The cost of checking whether a line continues one open list.
 const LEVEL_BYTES: usize = 4;

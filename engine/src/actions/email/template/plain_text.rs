@@ -25,7 +25,7 @@ pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudge
         match token {
             // Skip Outlook-only markup up to `[endif]`, because it duplicates the content for other clients.
             Token::Comment(comment) if comment.contains("[endif]") => writer.outlook_only = false,
-            // This ends the comment early, so other clients do show what follows.
+            // These forms close a conditional comment early, so clients other than Outlook do show what follows.
             Token::Comment("<!-->" | "<!-- -->" | "<!---->") => writer.outlook_only = false,
             Token::Comment(comment) => {
                 writer.outlook_only |= comment.starts_with("<!--[if") && !comment.contains("[if !");
@@ -42,7 +42,7 @@ pub(super) fn from_html(html: &str, budget: &Budget) -> Result<String, OverBudge
     Ok(text)
 }
 
-/// Whether designers use a character to fill empty cells and to pad preheaders.
+/// Whether `c` is a blank or invisible character of the kind that emails use to fill empty cells and pad preheaders.
 fn is_spacer(c: char) -> bool {
     c.is_whitespace()
         || matches!(
@@ -81,7 +81,7 @@ struct Writer {
     button: bool,
     /// Whether a button has just ended its line.
     after_button: bool,
-    /// A hidden element, and how many elements of that name are open.
+    /// While inside a hidden element: its tag name, and the nesting depth of tags with that name.
     hidden: Option<(String, usize)>,
     outlook_only: bool,
 }
@@ -220,7 +220,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Adds the URL after the label, unless the label already says it.
+    /// Closes the open link by writing its URL after the label, unless the label is already that URL.
     fn end_link(&mut self) -> Result<(), OverBudget> {
         let Some((href, start)) = self.link.take() else {
             return Ok(());

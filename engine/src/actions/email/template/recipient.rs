@@ -5,7 +5,7 @@ use sojourn_journey::execution::Execution;
 use sojourn_journey::expr::{Base, Scope};
 use sojourn_journey::time::Time;
 
-/// Whom a message is rendered for.
+/// The customer, execution and language for which a message is rendered.
 pub struct Recipient<'a> {
     pub(in crate::actions::email) customer: &'a Customer,
     pub(in crate::actions::email) execution: Execution,
@@ -17,7 +17,7 @@ pub struct Recipient<'a> {
 }
 
 impl<'a> Recipient<'a> {
-    /// The customer of an execution. `base` has the settings of its journey.
+    /// Creates the recipient for an execution's customer. `base` holds the journey's settings.
     pub fn new(customer: &'a Customer, execution: &Execution, base: &'a Base, now: Time) -> Self {
         Recipient {
             customer,

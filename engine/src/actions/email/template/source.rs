@@ -16,12 +16,10 @@ use std::sync::Arc;
 /// The maximum number of `{{ }}` outputs. A text with more could not be rendered, and would take hundreds of megabytes to parse.
 const MAX_OUTPUTS: usize = 50_000;
 
-/// A parsed text. Cloning is cheap.
+/// A parsed template or layout. Cloning is cheap.
 #[derive(Clone, Debug)]
 pub enum Source {
-    /// A message.
     Template(Arc<Template>),
-    /// The frame around messages.
     Layout(Arc<Layout>),
 }
 
@@ -51,7 +49,7 @@ impl Source {
         })?
     }
 
-    /// The newest feature that every node needs to render this text.
+    /// The newest cluster feature that this template or layout uses, which every node must support to render it.
     pub fn feature(&self) -> Option<Feature> {
         let t = match self {
             Source::Template(t) => t,
@@ -135,7 +133,7 @@ impl Source {
         self.addresses().fixed_sender()
     }
 
-    /// The HTML without a layout, and with its expressions as they are written. A part that exceeds its budget is empty.
+    /// The HTML without a layout, with expressions left unevaluated. A part that exceeds the rendering budget is empty.
     pub fn unfilled_html(&self) -> String {
         match self {
             Source::Template(template) => template.unfilled_html(),
@@ -143,7 +141,7 @@ impl Source {
         }
     }
 
-    /// Likely mistakes, in any branch of the text.
+    /// Warnings about likely mistakes, including those in Liquid branches that a particular customer would not reach.
     pub fn warnings(&self) -> Vec<String> {
         let (parts, format, misplaced) = match self {
             Source::Template(t) => (std::slice::from_ref(&t.body), t.format, t.misplaced.clone()),
@@ -197,7 +195,8 @@ impl Source {
     }
 }
 
-/// Warnings about values that a template may never see. Its conditions and loops would silently treat them as `nil`.
+/// Warns about reads of `signal` and of facts, which may be unavailable when the template is rendered. Conditions and loops
+/// would silently treat them as `nil`.
 fn unavailable_values(part: &template::Template) -> Vec<String> {
     let mut warnings = Vec::new();
     if !part.needs_liquid() || !has_tags(&part.source) {
@@ -242,7 +241,8 @@ pub fn layout_name(saved: &CatalogDraft) -> Option<&str> {
     header(saved, Key::Layout)
 }
 
-/// A warning if a text from before feature level 9 is not sent as its author probably meant.
+/// Warns if a template saved before feature level 9 contains Liquid tags or a whole HTML document, which its older syntax does
+/// not support.
 pub fn outdated(saved: &CatalogDraft) -> Option<&'static str> {
     if saved.liquid {
         return None;
