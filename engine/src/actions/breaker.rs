@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn it_opens_after_failures_in_a_row_and_a_trial_decides() {
+    fn the_breaker_opens_after_consecutive_failures_until_a_trial_succeeds() {
         let start = Instant::now();
         let mut breaker = Breaker::default();
         for _ in 0..2 {
@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn one_webhook_that_fails_again_and_again_holds_up_no_other() {
+    fn repeated_failures_of_one_webhook_do_not_open_the_breaker() {
         let start = Instant::now();
         let mut breaker = Breaker::default();
         for _ in 0..50 {

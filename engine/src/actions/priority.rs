@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn a_receipt_is_next_whenever_it_arrives() {
+    fn an_urgent_message_overtakes_a_backlog() {
         let mut lanes = backlog(&[Bulk, Normal]);
         for n in 0..100 {
             lanes.pop_front();

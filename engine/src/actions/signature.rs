@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn a_label_in_a_file_of_secrets_proves_nothing() {
+    fn a_label_in_a_secrets_file_is_not_accepted_as_a_key() {
         let standard = format!("whsec_{ENCODED}");
         for (file, label, real) in [
             (
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn without_its_prefix_a_secret_is_signed_in_both_readings() {
+    fn an_unprefixed_secret_signs_both_as_base64_and_as_text() {
         let both = signed(ENCODED);
         assert_eq!((both.len(), both[0].as_str()), (2, RIGHT));
         assert_eq!(
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_of_several_lines_signs_as_it_always_did() {
+    fn a_multiline_secret_also_signs_as_a_whole() {
         for text in ["one\ntwo", "a\nb\nc\nd\ne\nf"] {
             let keys = keys(text).expect("keys");
             assert!(keys.contains(&text.as_bytes().to_vec()), "{text:?}");

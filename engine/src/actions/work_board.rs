@@ -446,7 +446,7 @@ mod tests {
     }
 
     #[test]
-    fn tasks_are_listed_and_no_program_gets_them() {
+    fn tasks_are_listed_but_never_leased_to_workers() {
         let board = WorkBoard::default();
         let task = item(7, 1, ActionKind::Task);
         assert!(!board.sync(task.customer.hash, vec![task]));

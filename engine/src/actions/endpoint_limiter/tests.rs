@@ -26,7 +26,7 @@ fn turn(place: Ticket, endpoint: &v1::Endpoint) -> impl Future<Output = Option<T
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_order_is_that_of_the_queue_whichever_is_polled_first() {
+async fn attempts_start_in_queue_order_regardless_of_polling_order() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let places: Vec<Ticket> = (0..20).map(|_| limiter.enqueue(Normal)).collect();
     let order: Arc<Mutex<Vec<usize>>> = Arc::default();
@@ -63,7 +63,7 @@ async fn the_concurrency_limit_is_respected() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn while_the_breaker_is_open_everybody_waits_and_one_tries() {
+async fn an_open_breaker_blocks_all_attempts_except_one_trial() {
     let limiter: Arc<EndpointLimiter> = Arc::default();
     let endpoint = endpoint(8);
     for _ in 0..2 {

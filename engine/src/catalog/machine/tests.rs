@@ -29,7 +29,7 @@ fn erasures_know_the_location_of_the_last_backup_before_the_upgrade() {
 }
 
 #[test]
-fn a_deleted_journey_that_returns_arms_its_dates_again() {
+fn restoring_a_deleted_journey_reschedules_its_date_entries() {
     let key = ("shop".to_owned(), "birthday".to_owned());
     let mut state = CatalogState::default();
     state.cluster.level = Feature::Audiences.min_level();
