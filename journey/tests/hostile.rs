@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 /// The time limit for one compilation. It is higher for debug builds, which are about twenty times slower.
 const A_SECOND: u64 = if cfg!(debug_assertions) { 30 } else { 1 };
 
-/// A hostile journey, and a part of what must be reported for it.
+/// A hostile journey, and a substring of the expected error.
 struct Case {
     text: String,
     says: &'static str,
@@ -482,8 +482,8 @@ fn every_hostile_journey_gets_a_located_error_and_no_panic() {
     );
 }
 
-/// This process's CPU time, which does not grow on a busy machine. The tests in this file run concurrently, so it may count
-/// double.
+/// This process's CPU time, which other load on the machine does not inflate. It includes the other
+/// test in this file, which may run concurrently.
 fn spent() -> Duration {
     static BEGAN: std::sync::LazyLock<Instant> = std::sync::LazyLock::new(Instant::now);
     let began = *BEGAN;

@@ -113,7 +113,7 @@ proptest! {
                     let scope = Scope { signal: None, customer: &customer, execution: None, now: Time(0) };
                     let whole = expression.holds(&Base::default(), &scope);
                     let parts = expression.parts(&Base::default(), &scope);
-                    // The parts agree with the whole.
+                    // If a conjunction is true, each of its parts must be true.
                     if whole == Ok(true) && !expression.any_part_is_enough() {
                         prop_assert!(parts.iter().all(|p| p.state == sojourn_journey::expr::Holds::Yes), "{source}: {parts:?}");
                     }

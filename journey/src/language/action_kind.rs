@@ -63,7 +63,7 @@ impl ActionKind {
     /// All kinds, in the order in which messages list them.
     pub const ALL: &[ActionKind] = <ActionKind as strum::VariantArray>::VARIANTS;
 
-    /// The kind's name.
+    /// The kind's name as written in a journey, such as `webhook`.
     pub fn word(self) -> &'static str {
         self.into()
     }
@@ -87,7 +87,6 @@ impl ActionKind {
         }
     }
 
-    /// Whether the action is delivered to `destination`.
     pub fn goes_to(self, destination: Destination) -> bool {
         self.destination() == destination
     }
@@ -184,7 +183,8 @@ impl ActionKind {
         }
     }
 
-    /// Whether the action can be a message to the customer. A webhook or call is one if the contact policy names its channel.
+    /// Whether the action can count as a message to the customer. A webhook or call counts as one
+    /// if the contact policy lists its target as a channel.
     pub fn can_be_message(self) -> bool {
         match self {
             ActionKind::Email | ActionKind::Webhook | ActionKind::Call => true,

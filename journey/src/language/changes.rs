@@ -20,9 +20,9 @@ pub enum ChangeKind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     pub kind: ChangeKind,
-    /// The place in the new version or, for a removed part, in the old one.
+    /// The changed part's path in the new version, such as `stage/offer/transition/0`. For a
+    /// removed part, its path in the old version.
     pub place: String,
-    /// A readable description.
     pub text: String,
 }
 
@@ -78,7 +78,9 @@ pub fn changes(old: Option<&Compiled>, new: &Compiled) -> Changes {
     all
 }
 
-/// Points out the caps that do not continue a count of the old version, and can therefore admit more than expected.
+/// Reports each `at_most` cap of `new` that does not share a counter with a cap of `old`. Entries
+/// into `old` do not count towards such a cap, so it can admit more customers than the author
+/// expects.
 fn new_counts<'a>(old: &'a Compiled, new: &'a Compiled) -> impl Iterator<Item = Change> + 'a {
     let mut counters = DateCounters::default();
     counters.add(old, true);
@@ -144,7 +146,7 @@ pub fn ways(old: &Compiled, new: &Compiled) -> BTreeMap<String, String> {
     all
 }
 
-/// A text that is equal for two lists of actions if they do the same.
+/// Serialises a list of actions for comparison. Equivalent lists produce the same string.
 pub(crate) fn actions_text(actions: &[crate::compiled::Action]) -> String {
     parts::does(actions).value
 }
@@ -152,7 +154,7 @@ pub(crate) fn actions_text(actions: &[crate::compiled::Action]) -> String {
 /// A transition's target stage and description.
 type Way<'a> = (&'a str, Part);
 
-/// Whether two parts belong together.
+/// Tests whether an old part and a new part are two versions of the same thing.
 type Alike<'a> = &'a dyn Fn(&Part, &Part) -> bool;
 
 /// Finds the old counterpart of each new part. Equal parts are paired first, then those with the same first field, then the

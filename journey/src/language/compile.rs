@@ -34,23 +34,19 @@ use jiff::tz::TimeZone;
 use std::collections::{BTreeMap, BTreeSet};
 use texts::Texts;
 
-/// The most stages that a journey may have.
 pub const MAX_STAGES: usize = 1_000;
-/// The most transitions that a stage may have.
 pub const MAX_TRANSITIONS: usize = 64;
-/// The most variables that a journey may have.
 pub const MAX_VARIABLES: usize = 64;
-/// The most facts that a journey may mention.
 pub const MAX_FACTS: usize = 256;
 /// Limits the number of expressions, which dominate compile time.
 pub const MAX_EXPRESSIONS: usize = 4_000;
-/// See [`MAX_EXPRESSIONS`].
+/// Limits the total length of a journey's expressions, which also bounds compile time.
 pub const MAX_EXPRESSION_BYTES: usize = 128 * 1024;
 /// The most entry rules, exit rules, deadlines, repeats, or actions in one list.
 pub const MAX_LISTED: usize = 64;
 
-// The workspace's resources and settings, against which a journey is checked.
-
+/// The workspace's resources and settings, against which a journey is checked.
+///
 /// Every published version is recompiled when a node starts, and its executions stall if that fails. A new check must
 /// therefore be a warning, or exempt versions that are already published.
 #[derive(Clone, Debug, Default)]
@@ -77,7 +73,8 @@ pub struct Known {
     pub seen: Option<crate::seen::Seen>,
     /// The current time; `None` if dates are not checked.
     pub now: Option<crate::time::Time>,
-    /// The syntax of the journey's texts. A published version keeps the one that it was published with.
+    /// The template syntax for the journey's strings. A published version keeps the syntax that it
+    /// was published with.
     pub syntax: Syntax,
     /// The workspace's time zone, for dates in messages; may be empty.
     pub time_zone: String,
@@ -139,7 +136,8 @@ impl Journey {
         })
     }
 
-    /// Compiles a published version whose syntax is not known, in order to inspect its stages and rules.
+    /// Compiles a published version whose template syntax is not known, in order to inspect its
+    /// stages and rules.
     ///
     /// # Errors
     /// As [`Journey::compile`].
@@ -200,15 +198,16 @@ pub(crate) struct Builder<'k> {
     by_name: BTreeMap<String, usize>,
     texts: Texts,
     listens: BTreeSet<String>,
-    /// The features that the text uses. Insert one wherever syntax is compiled that an earlier release cannot run.
+    /// The cluster features that the journey needs. Add one whenever you compile syntax that an
+    /// earlier release cannot run.
     features: BTreeSet<Feature>,
     /// The journey's time zone, where it names one.
     zone: Option<TimeZone>,
     /// Set while the actions of a transition without `to` are compiled.
     staying: bool,
-    /// The journey's topic.
+    /// The default topic of the journey's messages.
     topic: Option<String>,
-    /// The journey's owner as a text, once it has been compiled.
+    /// The source of the `owner` template, set once it has been compiled.
     owner: Option<definition::Prose>,
 }
 
@@ -349,7 +348,7 @@ impl<'k> Builder<'k> {
         }
     }
 
-    /// The number of a stage.
+    /// Looks up a stage's index, and reports an error if there is no such stage.
     fn stage_named(&mut self, name: &definition::Slug) -> Option<usize> {
         let found = self.by_name.get(&name.text).copied();
         if found.is_none() {
@@ -365,7 +364,7 @@ impl<'k> Builder<'k> {
         found
     }
 
-    /// The signal types of a rule, which the journey listens to from now on.
+    /// Validates a rule's signal types, and adds them to the types that the journey listens to.
     fn kinds(&mut self, kinds: &[definition::SignalType]) -> Vec<String> {
         for kind in kinds {
             let first = kind.text.split('.').next().unwrap_or_default();
@@ -386,7 +385,7 @@ impl<'k> Builder<'k> {
     }
 }
 
-/// The parts of an optional list.
+/// Treats an omitted list as empty.
 fn listed<T>(list: Option<&Vec<T>>) -> &[T] {
     list.map_or(&[], Vec::as_slice)
 }

@@ -1,5 +1,6 @@
-//! The compiled form of a journey: validated, with expressions compiled and places named. It is immutable, shared
-//! through `Arc`, and has no source text or line numbers.
+//! The compiled form of a journey. It is validated, its expressions are parsed, and each rule has a
+//! *place*: a path such as `stage/offer/transition/0`. It is immutable, shared through `Arc`, and
+//! keeps neither the source file nor line numbers.
 
 use crate::action_kind::ActionKind;
 use crate::date_rule::DateRule;
@@ -18,23 +19,20 @@ use std::sync::Arc;
 /// One compiled version of a journey.
 #[derive(Debug)]
 pub struct Compiled {
-    /// The journey's name.
     pub name: String,
-    /// The workspace whose name goes into draws: `default`, unless set with [`Compiled::in_workspace`].
+    /// The workspace's name, which is an input to the hash that assigns customers to split groups.
+    /// It is `default` unless set with [`Compiled::in_workspace`].
     pub workspace: String,
     /// The journey's title, which defaults to its name.
     pub title: String,
     pub description: String,
     /// Stages in the author's order. Executions start in the first, unless their entry rule names another.
     pub stages: Vec<Stage>,
-    /// Number of each stage by name.
+    /// Each stage's index in `stages`, by name.
     pub by_name: BTreeMap<String, usize>,
-    /// Entry rules, in order.
     pub entry: Vec<CompiledEntry>,
-    /// Exit rules, in order.
     pub exit: Vec<Exit>,
     pub goal: Option<Goal>,
-    /// Journey deadlines, in order.
     pub deadlines: Vec<Deadline>,
     /// Actions that run on every move.
     pub on_move: Vec<Action>,
@@ -44,13 +42,15 @@ pub struct Compiled {
     pub instance_key: Option<Expression>,
     /// Whether and when a customer may enter again.
     pub reentry: Reentry,
-    /// How long before an execution starts its facts may have arrived. Zero disables this.
+    /// Facts that arrived up to this long before an execution started still count for it. Zero
+    /// disables this.
     pub lookback: Span,
-    /// Variables, in order.
     pub variables: Vec<Variable>,
-    /// Signal types that a rule names (entry, exit, transitions), including those of notices.
+    /// The signal types named by entry rules, exit rules and transitions, including the internal
+    /// types behind `joins` and `leaves`.
     pub listens: BTreeSet<String>,
-    /// Signal types whose times customer records keep: those of `happened`, and of `idle` triggers.
+    /// The signal types named in `happened` calls and `idle` triggers. Customer records track when
+    /// these occurred.
     pub happened: BTreeSet<String>,
     /// See [`Compiled::audiences`].
     pub(crate) audiences: BTreeSet<String>,
@@ -58,12 +58,13 @@ pub struct Compiled {
     pub results: BTreeSet<String>,
     /// The paths of facts that any expression mentions.
     pub facts: Facts,
-    /// The features that the text uses. Publishing requires the cluster to have all of them.
+    /// The features that the journey uses. Publishing requires the cluster to have all of them.
     pub features: BTreeSet<Feature>,
     /// Whether `customer` is read by a wait, a variable, or a condition or exit rule that needs no signal. If not, changes to
     /// the customer record skip this journey's executions.
     pub wakes_on_customer: bool,
-    /// Whether the journey was compiled without Liquid but has tags, which it sends as they are written.
+    /// Whether the journey contains Liquid tags but was compiled without Liquid, so that the tags
+    /// are sent as plain text.
     pub has_literal_tags: bool,
     /// The settings shared by all the journey's expressions.
     pub base: crate::expr::Base,
@@ -76,7 +77,8 @@ impl Compiled {
         paths.flat_map(|path| (1..path.0.len()).map(|end| path.0[..end].join(".")))
     }
 
-    /// Whether a rule or `happened` names a signal type, or an expression asks for a fact of its object.
+    /// Whether the journey uses this signal type: a rule or `happened` names it, or an expression
+    /// reads a fact that it can set (as `Books.Invoice.updated` sets `Books.Invoice.Status`).
     pub fn names(&self, kind: &str) -> bool {
         let mut object: Vec<&str> = kind.split('.').collect();
         object.pop();
@@ -183,7 +185,6 @@ pub struct Stage {
     pub reminders: Vec<Reminder>,
     /// How long a visit may last before it is flagged `stalled`.
     pub stalled_after: Option<Wait>,
-    /// Stage deadlines, in order.
     pub deadlines: Vec<Deadline>,
     /// The transitions, in order of precedence.
     pub transitions: Vec<Transition>,
@@ -195,14 +196,14 @@ pub struct Stage {
 pub struct Transition {
     /// The transition's place, such as `stage/offered/transition/2`.
     pub place: String,
-    /// The number of the next stage; `None` if the transition only runs actions.
+    /// The index of the next stage; `None` if the transition only runs actions.
     pub to: Option<usize>,
     pub trigger: Trigger,
     /// A condition on each of the trigger's signals.
     pub where_: Option<Expression>,
     /// A condition on the current state.
     pub when: Option<Expression>,
-    /// Values to keep, by name.
+    /// The expressions under `keep`, whose values are recorded when the transition is taken.
     pub keep: Vec<(String, Expression)>,
     pub actions: Vec<Action>,
     /// Whether the transition is the fallback for the stage's conditions. Its trigger is then [`Trigger::Condition`], without `when`.
@@ -228,18 +229,17 @@ pub enum Trigger {
     /// All of these signal types, in any order.
     All {
         kinds: Vec<String>,
-        /// The `where` of each entry.
+        /// The `where` condition for each element of `kinds`.
         filters: Vec<Option<Expression>>,
-        /// Counted from the start of the visit.
+        /// The time limit, counted from the start of the visit.
         within: Option<Wait>,
     },
     /// These signal types in this order.
     Sequence {
-        /// The types, in order.
         kinds: Vec<String>,
-        /// The `where` of each entry.
+        /// The `where` condition for each element of `kinds`.
         filters: Vec<Option<Expression>>,
-        /// Counted from the start of the visit.
+        /// The time limit, counted from the start of the visit.
         within: Option<Wait>,
     },
     /// No signal of this type arrives within a period.
@@ -249,7 +249,8 @@ pub enum Trigger {
         after: Option<String>,
         within: Wait,
     },
-    /// None of these signal types came for a period, which starts with the visit and again with each of them.
+    /// None of these signal types arrives for a whole period. The period starts with the visit, and
+    /// each such signal restarts it.
     Idle {
         /// The types that count as activity.
         kinds: Vec<String>,
@@ -298,11 +299,11 @@ pub struct CompiledEntry {
     pub where_: Option<Expression>,
     /// A condition on the current state.
     pub when: Option<Expression>,
-    /// The number of the stage to start in.
+    /// The index of the stage to start in.
     pub stage: usize,
-    /// The first moment at which the rule is open.
+    /// When the rule starts admitting customers (inclusive).
     pub from: Option<EntryDate>,
-    /// The first moment at which the rule is closed again.
+    /// When the rule stops admitting customers (exclusive).
     pub until: Option<EntryDate>,
     /// The rule's limit on total entries (`at_most`).
     pub cap: Option<EntryCap>,
@@ -355,7 +356,6 @@ pub struct EntryDate {
 /// A limit on the entries through one rule, for all customers and versions together.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EntryCap {
-    /// The maximum number of entries.
     pub at_most: u32,
     /// Identifies the rule within its journey, across versions.
     pub counter: String,
@@ -377,9 +377,9 @@ pub struct Exit {
 
 #[derive(Debug)]
 pub struct Goal {
-    /// The number of the stage that is the goal.
+    /// The index of the goal stage.
     pub stage: usize,
-    /// The window, from the start of the execution.
+    /// The time allowed to reach the goal, counted from the start of the execution.
     pub within: Option<Wait>,
 }
 
@@ -421,24 +421,23 @@ pub struct Action {
     pub body: Body,
     /// The `await` name, under which the outcome becomes the fact `action.<name>.status`.
     pub awaited: Option<String>,
-    /// When the action may be sent, if it is a message.
+    /// The options that decide whether a message may be sent, such as `required` and `topic`.
     pub options: crate::contact::message::MessageOptions,
 }
 
-/// The body of an action: JSON with templates for texts.
+/// The body of an action: a JSON value whose strings may be templates.
 #[derive(Debug)]
 pub enum Body {
     /// A value without templates.
     Plain(crate::value::Value),
-    /// A text with templates.
+    /// A string with expressions or Liquid tags.
     Text(Template),
-    /// HTML with templates, whose values are texts.
+    /// An HTML template. The values inserted into it are escaped.
     Html(Template),
     List(Vec<Body>),
     Map(BTreeMap<String, Body>),
 }
 
-/// A variable of the journey.
 #[derive(Debug)]
 pub struct Variable {
     pub name: String,
@@ -472,7 +471,6 @@ pub enum Reentry {
 /// The facts that a journey reads.
 #[derive(Debug, Default)]
 pub struct Facts {
-    /// Paths wanted, in the form that [`FactPath`] writes.
     pub paths: BTreeSet<FactPath>,
 }
 
@@ -497,7 +495,7 @@ impl fmt::Display for FactPath {
 impl FromStr for FactPath {
     type Err = String;
 
-    /// Reads what [`FactPath`] writes.
+    /// Parses the format that `Display` produces.
     fn from_str(text: &str) -> Result<Self, String> {
         let refuse = |why: &str| {
             format!("`{text}` is not a valid fact path: {why}; expected `Application.Object.field`")

@@ -38,13 +38,12 @@ pub struct Node {
 pub enum NodeKind {
     /// Nothing, `~` or `null`.
     Null,
-    /// `true` or `false`; `yes`, `no`, `on` and `off` are texts.
+    /// `true` or `false`; `yes`, `no`, `on` and `off` are strings.
     Bool(bool),
-    /// A whole number of 64 bits.
     Int(i64),
     /// A floating-point number.
     Double(f64),
-    /// A whole number beyond 64 bits.
+    /// An integer that does not fit in an `i64`.
     TooLarge,
     Text(String),
     List(Vec<Node>),
@@ -89,7 +88,6 @@ impl Node {
         }
     }
 
-    /// Converts the node to a [`Value`].
     pub(crate) fn value(self) -> Result<Value, String> {
         Ok(match self.kind {
             NodeKind::Null => Value::Null,
@@ -348,7 +346,7 @@ impl Written {
     }
 }
 
-/// What the YAML reader returns.
+/// The YAML parser's tree, before it is converted to [`Node`]s.
 #[derive(Clone)]
 enum Raw {
     Null,

@@ -52,7 +52,6 @@ pub mod credential {
 pub struct Definition {
     /// The text that the definition was parsed from.
     pub source: String,
-    /// How requests are authenticated.
     pub auth: Option<Auth>,
     /// The operations, in the author's order. An endpoint without any receives each action as a JSON POST.
     pub operations: Vec<Operation>,
@@ -78,19 +77,19 @@ pub enum Auth {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct HeaderAuth {
-    /// The header's name.
     pub name: String,
     /// A word that precedes the token, such as `Bearer`.
     pub scheme: Option<String>,
 }
 
-/// Sends a user name and a password. At most one is fixed, and the others are credentials.
+/// Sends a user name and a password. The definition may contain one of the two; anything it omits
+/// is stored as a secret credential.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BasicAuth {
-    /// The user name, unless it is the credential `username`.
+    /// `None` if the user name is stored as the credential `username`.
     pub username: Option<String>,
-    /// The password, unless it is the credential `password`.
+    /// `None` if the password is stored as the credential `password`.
     pub password: Option<String>,
 }
 
@@ -98,12 +97,11 @@ pub struct BasicAuth {
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OAuth2 {
-    /// The URL that issues access tokens.
     pub token_url: String,
-    /// The client ID. The JWT bearer grant uses it as the issuer, and may leave it to a service account's key file.
+    /// The client ID. The JWT bearer grant uses it as the issuer, and allows it to be empty if a
+    /// service account's key file supplies it.
     #[serde(default)]
     pub client_id: String,
-    /// The grant type.
     #[serde(default)]
     pub grant: Grant,
     /// The scopes to request, separated by spaces.
@@ -143,10 +141,10 @@ pub enum Grant {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ClientAuth {
-    /// With form fields.
+    /// Sends the client ID and secret as form fields.
     #[default]
     Body,
-    /// With basic authentication.
+    /// Sends the client ID and secret with HTTP basic authentication.
     Basic,
 }
 
@@ -156,7 +154,6 @@ pub struct Operation {
     /// The name that journeys use.
     pub name: String,
     pub description: String,
-    /// The HTTP method.
     pub method: String,
     /// The values that an action passes, in the author's order.
     pub inputs: Vec<Input>,
@@ -176,7 +173,7 @@ pub struct Input {
     pub name: String,
     pub description: String,
     pub kind: InputKind,
-    /// Whether an action may omit it.
+    /// Whether an action may omit this input.
     pub optional: bool,
     default: Option<Value>,
     /// Whether the value may span several segments of a path.
@@ -191,9 +188,9 @@ pub enum InputKind {
     /// Text. Numbers and booleans are converted.
     #[default]
     Text,
-    /// A number, or text that spells one.
+    /// A number, or a numeric string such as `"12"`.
     Number,
-    /// True or false, or text that spells one of them.
+    /// A boolean, or the string `"true"` or `"false"`.
     Boolean,
     List,
     Map,
@@ -205,7 +202,8 @@ enum Encoding {
     Form,
 }
 
-/// Expressions over a response. An operation's rules take precedence over the endpoint's.
+/// The expressions that interpret a response. An operation's rules take precedence over the
+/// endpoint's.
 #[derive(Debug, Default)]
 struct Rules {
     done: Option<Expression>,
@@ -238,7 +236,6 @@ impl Definition {
         })
     }
 
-    /// The operation with this name.
     pub fn operation(&self, name: &str) -> Option<&Operation> {
         self.operations.iter().find(|known| known.name == name)
     }

@@ -7,7 +7,6 @@ use crate::problem::short;
 use crate::wait::Wait;
 use std::fmt::Write;
 
-/// A flowchart for Mermaid.
 pub fn mermaid(journey: &Compiled) -> String {
     let mut text = String::from("flowchart TD\n");
     for (number, stage) in journey.stages.iter().enumerate() {
@@ -43,7 +42,6 @@ pub fn mermaid(journey: &Compiled) -> String {
     text
 }
 
-/// A directed graph for Graphviz (`dot`).
 pub fn graphviz(journey: &Compiled) -> String {
     let mut text = format!("digraph \"{}\" {{\n", dot_text(&journey.name));
     line(&mut text, "    node [shape=box, style=rounded];");

@@ -82,7 +82,7 @@ fn actions<'a>(
         .flat_map(|(written, compiled)| written.iter().zip(compiled))
 }
 
-/// The texts of an action.
+/// All templates in an action's recipient and body.
 pub(crate) fn templates(action: &Action) -> Vec<&Template> {
     fn gather<'a>(body: &'a Body, into: &mut Vec<&'a Template>) {
         match body {

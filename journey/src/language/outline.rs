@@ -19,7 +19,8 @@ pub const FIELDS: [&str; 6] = [
     "url",
 ];
 
-/// The key under which an email of `on_move` carries its move to its template.
+/// The key under which an `on_move` email stores the details of its move, for rendering its
+/// template later.
 pub const MOVE: &str = "$move";
 
 /// The console's URL in tests and simulations.
@@ -27,7 +28,7 @@ const OFFLINE_CONSOLE: &str = "https://sojourn.example";
 /// The cost limit of computing the owner within another expression.
 const OWNER_COST: u64 = 10_000;
 
-/// What expressions know about the version of the journey that they belong to.
+/// The details of a journey version that its expressions can read through `execution`.
 #[derive(Clone, Debug)]
 pub struct Outline {
     /// The title and application of each stage, by name.
@@ -92,7 +93,7 @@ impl Outline {
     }
 }
 
-/// An owner in the form that people log in with: `Ann <Ann@Example.org>` is `ann@example.org`.
+/// Normalises an owner to a login name: `Ann <Ann@Example.org>` becomes `ann@example.org`.
 pub(crate) fn assignee(owner: &str) -> String {
     let owner = owner.trim();
     let bracketed = owner.strip_suffix('>').and_then(|o| o.rsplit_once('<'));
@@ -112,7 +113,7 @@ impl Compiled {
         self
     }
 
-    /// The text that gives each execution's owner.
+    /// The template that computes each execution's owner.
     pub fn owner(&self) -> Option<&Template> {
         self.base.journey.as_ref()?.owner.as_deref()
     }

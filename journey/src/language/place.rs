@@ -1,7 +1,9 @@
-//! Places in a journey, such as `stage/offer/deadline/0/escalate/1`.
+//! A *place* is the path of a rule or action within a journey, such as
+//! `stage/offer/deadline/0/escalate/1`.
 //!
-//! Events, state and the API carry a place as text, which only this module reads and writes. Replicas apply events by it,
-//! so the text must never change. Segments are read by position, because a name may equal any keyword.
+//! Events, state and the API carry places as strings, which only this module parses and formats.
+//! Replicas interpret those strings when they apply events, so the format must never change.
+//! Segments are parsed by position, because a stage or variable may be named like a keyword.
 
 use std::fmt;
 
@@ -10,9 +12,7 @@ use std::fmt;
 pub struct Place<'a> {
     /// The stage, unless the place belongs to the whole journey.
     pub stage: Option<&'a str>,
-    /// The part of the stage or journey.
     pub part: Part<'a>,
-    /// An item within `part`.
     pub item: Option<Item<'a>>,
 }
 
@@ -35,7 +35,7 @@ pub enum Part<'a> {
     Repeat(usize),
     Remind(usize),
     Split(usize),
-    /// Text that this release does not know.
+    /// A path that this release cannot parse, kept as written.
     Unknown(&'a str),
 }
 
@@ -44,22 +44,23 @@ pub enum Part<'a> {
 pub enum Item<'a> {
     /// An action, by its position in the part's list.
     Action(usize),
-    /// A value that a transition keeps.
+    /// A named value under a transition's `keep`.
     Keep(&'a str),
-    /// The pattern that marks a transition without `to` as taken.
+    /// A marker that a transition without `to` has already run. It is stored like the progress of
+    /// an `all` or `sequence` pattern.
     Acted,
-    /// The pattern that keeps a wait from being recomputed.
+    /// A marker that a wait's due time must not be recomputed. It is stored like [`Item::Acted`].
     Pinned,
 }
 
 impl<'a> Part<'a> {
-    /// The place of this part in a stage, or in the journey for `None`.
+    /// The place of this part within `stage`, or at journey level if `stage` is `None`.
     pub fn of(self, stage: impl Into<Option<&'a str>>) -> Place<'a> {
         let (stage, part, item) = (stage.into(), self, None);
         Place { stage, part, item }
     }
 
-    /// The text between this part and the position of one of its actions.
+    /// The segment before an action's index, such as `escalate/` in `deadline/0/escalate/1`.
     fn action_prefix(self) -> &'static str {
         match self {
             Part::OnMove | Part::Enter | Part::Leave => "",
@@ -79,7 +80,8 @@ impl<'a> Place<'a> {
         Place { stage, part, item }
     }
 
-    /// The part at a place outside any stage. Places in stages, which are the most common, are not parsed.
+    /// Parses the part of a journey-level place. For the far more common places within a stage,
+    /// returns `None` without parsing them.
     pub(crate) fn journey_part(text: &'a str) -> Option<Part<'a>> {
         (!text.starts_with("stage/")).then(|| Place::parse(text).part)
     }
@@ -105,12 +107,13 @@ impl<'a> Place<'a> {
     }
 }
 
-/// The text of a transition's [`Item::Acted`]. Every signal looks this up, so the place is not parsed.
+/// Appends [`Item::Acted`] to a transition's place. This runs for every signal, so it avoids
+/// parsing the place.
 pub(crate) fn acted_key(place: &str) -> String {
     [place, "/acted"].concat()
 }
 
-/// The text of a wait's [`Item::Pinned`].
+/// Appends [`Item::Pinned`] to a wait's place.
 pub(crate) fn pinned_key(place: &str) -> String {
     [place, "/pinned"].concat()
 }

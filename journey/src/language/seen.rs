@@ -1,4 +1,5 @@
-//! The names that a workspace has received in signals, against which lint checks a journey.
+//! The signal types and fields that a workspace has received. Lint uses them to find misspelt names
+//! in a journey.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,7 +28,7 @@ pub struct Seen {
     pub types: BTreeMap<String, Fields>,
     /// Identifiers and attributes.
     pub customer: Fields,
-    /// Some types are missing because of a limit.
+    /// Whether a size limit kept some signal types from being recorded.
     pub incomplete: bool,
 }
 
@@ -38,7 +39,7 @@ pub struct Fields {
     pub paths: BTreeSet<String>,
     /// The paths whose latest value was text.
     pub texts: BTreeSet<String>,
-    /// Some paths are missing because of a limit.
+    /// Whether a size limit kept some paths from being recorded.
     pub incomplete: bool,
 }
 

@@ -1,6 +1,8 @@
-//! Texts with placeholders (`{{ … }}`) and Liquid. This module knows nothing about actions.
+//! Templates: strings with placeholders (`{{ … }}`) and Liquid tags. This module knows nothing
+//! about actions.
 //!
-//! A stored text keeps its `Syntax`. `Marked` keeps values apart from markup, and a `Budget` limits the cost of rendering.
+//! A stored template keeps the `Syntax` that it was saved with. `Marked` keeps inserted values
+//! apart from markup so that they can be escaped, and a `Budget` limits the cost of rendering.
 
 use crate::expr::{Base, Expression, Miss, Refused, Scope};
 use crate::value::Value;
@@ -28,15 +30,17 @@ pub use syntax::{Syntax, has_tags};
 pub const MAX_RENDERED: usize = 64 * 1024;
 /// The maximum total size of the values in a [`Marked`] text, in bytes.
 const MAX_VALUES: usize = 1024 * 1024;
-/// The maximum size of the author's part of a [`Marked`] Liquid text, in bytes.
+/// The maximum size of a rendered Liquid template in bytes, excluding its inserted values.
 const MAX_MARKUP: usize = 512 * 1024;
 
-/// A text with expressions in it.
+/// A parsed string that may contain expressions and Liquid tags.
 #[derive(Debug)]
 pub struct Template {
     /// The text, as the author wrote it.
     pub source: String,
-    /// Another product's merge tag, or a quoted name, in a text that is otherwise valid without Liquid.
+    /// The error for another product's merge tag (`*|FNAME|*`) or for `{{ ["name"] }}`, in a
+    /// template that is otherwise valid without Liquid. The caller decides whether to fail or only
+    /// warn.
     pub(crate) merge_tag: Option<Box<Refused>>,
     syntax: Syntax,
     needs_liquid: bool,
@@ -111,7 +115,7 @@ impl Template {
         self.value_within(base, scope, &Budget::default())
     }
 
-    /// As [`Template::value`], for one of the texts of a message.
+    /// Like [`Template::value`], but charges `budget`, which all templates of one message share.
     pub(crate) fn value_within(
         &self,
         base: &Base,
@@ -161,7 +165,8 @@ impl Template {
         self.mark_with(base, scope, &[], &Budget::default())
     }
 
-    /// As [`Template::mark`], for a part of a message, with a text for each slot. That text counts as the author's own.
+    /// As [`Template::mark`], but charges the message's `budget`. Each of the `slots` is a
+    /// variable's name and its content, which is inserted as trusted markup, without escaping.
     ///
     /// # Errors
     /// As [`Template::mark`].
@@ -236,7 +241,8 @@ impl Template {
         Ok(marked)
     }
 
-    /// The text with every expression and tag as its own value, unevaluated. It has a budget of its own.
+    /// The template without evaluating it: each expression and tag becomes a marker whose value is
+    /// its own source. The result has a fresh budget.
     pub fn written(&self) -> Marked {
         match &self.content {
             Content::Liquid(program) => Marked::of(program.written.iter().cloned()),
@@ -247,7 +253,7 @@ impl Template {
         }
     }
 
-    /// The values that the text would print.
+    /// The values that the template would print, each with the expressions that produced it.
     pub(crate) fn readings<'t>(&'t self, base: &'t Base, scope: &'t Scope<'t>) -> Vec<Reading<'t>> {
         let budget = &Budget::default();
         if let Some(program) = self.program() {
@@ -283,7 +289,8 @@ impl Template {
         })
     }
 
-    /// The expressions in the text, including those of fallbacks and tags. They do not mention the text's own variables.
+    /// The template's expressions, including those in fallbacks and tags. Liquid variables are left
+    /// out of the names that they report.
     pub fn expressions(&self) -> impl Iterator<Item = &Expression> {
         let in_liquid = self
             .program()
@@ -294,7 +301,8 @@ impl Template {
             .chain(in_liquid)
     }
 
-    /// Whether the output may be built from a path that `is_wanted` accepts, rather than only chosen by it.
+    /// Whether the output may contain the value of a path that `is_wanted` accepts. Paths that are
+    /// only tested in conditions do not count.
     pub(crate) fn may_print(&self, is_wanted: &dyn Fn(&str) -> bool) -> bool {
         let is_tested = |at| self.program().is_some_and(|p| p.tested.contains(&at));
         let mut expressions = self.expressions().enumerate();
@@ -316,7 +324,8 @@ impl Template {
         self.has_filter("json") || self.placeholders().any(|placeholder| placeholder.json)
     }
 
-    /// Whether [`Syntax::Placeholders`] would refuse the text or print its tags.
+    /// Whether the template needs Liquid, because [`Syntax::Placeholders`] would reject it or print
+    /// its tags literally.
     pub fn needs_liquid(&self) -> bool {
         self.needs_liquid
     }
@@ -327,7 +336,7 @@ impl Template {
     }
 }
 
-/// The output of a Liquid text, unless it prints a missing value.
+/// Renders a Liquid template, and fails if it prints a missing value.
 fn complete(
     program: &Program,
     base: &Base,

@@ -20,19 +20,20 @@ pub use text::{exact, length};
 /// The longest span that can be written: about a thousand years.
 pub const LONGEST: Span = Span::from_seconds(366 * 1_000 * 86_400);
 
-/// The most business time that can be waited for.
+/// The maximum length of a wait that is counted in business hours.
 pub const LONGEST_BUSINESS: Span = Span::from_seconds(10_000 * 3_600);
 
 /// The most missed business-hours rounds to step through. Beyond this, the repeat's schedule restarts.
 const SKIPPED_ROUNDS: u32 = 10_000;
 
-/// Exceeds the number of one-second rounds in the calendar's whole range.
+/// The upper bound when searching for a repeat's next round. Even a one-second repeat has fewer
+/// rounds in the whole supported date range.
 const MOST_ROUNDS: i64 = 1 << 40;
 
 /// The minimum gap between two rounds of a calendar repeat whose time zone changes.
 const SHORTEST_REST: Span = Span::from_seconds(20 * 3_600);
 
-/// A span or a point in time, ready to be computed.
+/// A compiled delay or point in time, from which a due time can be computed.
 #[derive(Debug)]
 pub struct Wait {
     /// The text, as the author wrote it.
@@ -43,9 +44,9 @@ pub struct Wait {
 
 #[derive(Debug)]
 pub(crate) enum WaitKind {
-    /// Seconds to weeks, a day being 24 hours.
+    /// A fixed duration, in which a day is always 24 hours.
     Exact(Span),
-    /// Days to years by the calendar of a zone.
+    /// Calendar days, weeks, months or years in a time zone.
     Calendar {
         span: jiff::Span,
         at: Option<civil::Time>,
@@ -123,7 +124,8 @@ impl Wait {
         }
     }
 
-    /// The end of a calendar span. With weekdays, a time of day that has passed means its next occurrence.
+    /// Adds a calendar span to `from`. If the wait has `weekdays` and the time `at` has already
+    /// passed, it ends on the next allowed day.
     fn after_days(
         &self,
         from: Time,
@@ -137,7 +139,7 @@ impl Wait {
         self.local.on_weekday(end, at.map(|_| from), zone)
     }
 
-    /// Whether the wait counts from a start and reads its time zone from data.
+    /// Whether the wait reads its time zone from data, and does not take its end from a `field`.
     pub(crate) fn follows_zone(&self) -> bool {
         self.local.zone.is_some() && self.expression().is_none()
     }
@@ -183,7 +185,8 @@ impl Wait {
                 .map(Time)
                 .ok_or_else(beyond),
             WaitKind::Calendar { span, at, zone } => {
-                // Weekdays without a span mean each of those days, starting with the first.
+                // A repeat with only `weekdays` fires on each of those days, so step one day at a
+                // time, starting with the day of `begin`.
                 let all = if span.is_zero() && self.local.weekdays.is_some() {
                     jiff::Span::new().try_days(n - 1)
                 } else {
@@ -200,7 +203,8 @@ impl Wait {
             ),
         };
         let from = last.max(now);
-        // A round that is out of range counts as later.
+        // Search for the first round after `from`. A round beyond the supported dates counts as
+        // being after it.
         let after = |n: i64| nth(n).map_or(true, |due| due > from);
         let mut high = 1;
         while high < MOST_ROUNDS && !after(high) {
@@ -250,12 +254,12 @@ fn local(time: Time, zone: &TimeZone) -> Result<DateTime, Miss> {
     Ok(zone.to_datetime(instant))
 }
 
-/// As [`reading::instant`], with the error of an expression.
+/// Like [`reading::instant`], but returns an evaluation error if the time is out of range.
 pub(crate) fn instant(local: DateTime, zone: &TimeZone) -> Result<Time, Miss> {
     reading::instant(local, zone).ok_or_else(beyond)
 }
 
-/// The instant that lies a calendar span after another.
+/// Adds a calendar span to `from` in `zone`. `at` overrides the time of day.
 pub(crate) fn calendar(
     from: Time,
     span: jiff::Span,
@@ -289,7 +293,7 @@ fn business_after(
     business(now, span, open, zone)
 }
 
-/// When `span` of open hours has passed since `from`.
+/// The time at which `span` of business hours has elapsed since `from`.
 fn business(from: Time, span: Span, open: &BusinessHours, zone: &TimeZone) -> Result<Time, Miss> {
     let mut left = span.0;
     let mut date = local(from, zone)?.date();

@@ -80,7 +80,8 @@ impl Replay {
         }
     }
 
-    /// Uses those of a workspace's audiences that the journey names, as if they had always had these definitions.
+    /// Adds the audiences from `all` that the journey uses. The replay assumes that they have
+    /// always had their current definitions.
     pub fn with_audiences(mut self, all: &[Arc<Audience>]) -> Replay {
         let named = self.compiled.audiences();
         let used = all.iter().filter(|a| named.contains(a.name.as_str()));
@@ -192,7 +193,8 @@ pub fn stages(compiled: &Arc<Compiled>, signals: &[(&str, i64)]) -> Vec<String> 
     entered.into_inner()
 }
 
-/// Whether an execution waits for the result of an action, of this name or of any.
+/// Whether an execution is waiting for the result of the action `name`, or of any action if `name`
+/// is `None`.
 fn awaits(execution: &Execution, name: Option<&String>) -> bool {
     let mut owed = execution.owed.iter();
     !execution.is_ended()

@@ -42,20 +42,22 @@ pub use watch::{ActionCheck, Happened, Stop, Watcher};
 /// The reason recorded for skipping an action that is not awaited.
 pub const SIMULATED: &str = "simulated";
 
-/// The most timers that one execution may fire at a single instant before it is set aside.
+/// The most timers that one execution may fire at a single instant before it is treated as an
+/// infinite loop and no longer simulated.
 const FIRED_AT_ONCE: u32 = 10_000;
 
-/// A run with a virtual clock.
+/// An in-memory workspace that runs journeys on a virtual clock.
 pub struct Simulation<'w> {
     workspace: String,
     journeys: Journeys,
     clock: Option<Time>,
     customers: BTreeMap<Identifier, SimulatedCustomer>,
-    /// The key that each merged customer's key leads to.
+    /// Maps each merged customer's key to the key that it was merged into.
     pointers: BTreeMap<Identifier, Identifier>,
     /// The executions that have timers, by the time of their next one.
     queue: BTreeSet<(Time, Key)>,
-    /// The records whose memberships, notices or dates will be due, and when.
+    /// The customers with an upcoming membership change, audience notice or date entry, by due
+    /// time.
     wakes: BTreeSet<(Time, Identifier)>,
     notices: Vec<Notice>,
     actions: Vec<Recorded>,
@@ -68,7 +70,7 @@ pub struct Simulation<'w> {
     troubles: Vec<String>,
     /// Entries through capped rules, by journey and counter.
     entries: BTreeMap<String, BTreeMap<String, u32>>,
-    /// The groups that a test has chosen, with their journeys.
+    /// The split groups that a test has forced, each with its journey's name.
     groups: Vec<(String, Assigned)>,
     level: u32,
     outbox: Option<Outbox>,
@@ -105,12 +107,12 @@ impl<'w> Simulation<'w> {
         }
     }
 
-    /// Decides as a cluster at this feature level would.
+    /// Makes the simulation behave like a cluster at this feature level.
     pub fn set_level(&mut self, level: u32) {
         self.level = level;
     }
 
-    /// Tells `watcher` of every event from now on.
+    /// Calls `watcher` for every event from now on.
     pub fn watch(&mut self, watcher: impl FnMut(Happened<'_>) + 'w) {
         self.watcher = Some(Box::new(watcher));
     }
@@ -159,8 +161,9 @@ impl<'w> Simulation<'w> {
         outcome.unwrap_or_default()
     }
 
-    /// Links a signal's identifiers and passes it to their customer, unless a record on the way has its receipt. Returns
-    /// `None` if it has no usable identifier.
+    /// Links a signal's identifiers and delivers it to their customer. If the customer or a merged
+    /// record that leads to them has already processed the signal, returns the original result as a
+    /// duplicate. Returns `None` if the signal has no usable identifier.
     fn route(&mut self, signal: &Signal) -> Option<SignalOutcome> {
         let route = self.identity().map(|s| s.route(&signal.identifiers));
         let (mut key, mut conflicts) = (signal.identifiers.first()?.clone(), None);
@@ -193,8 +196,9 @@ impl<'w> Simulation<'w> {
         })
     }
 
-    /// Ends an import by firing the timers that it left overdue. With `wake`, the live runs whose customers it changed
-    /// then try their conditions, with actions. Returns the number of such runs.
+    /// Ends an import by firing the timers that it left overdue. Returns the number of live
+    /// executions whose customers the import changed. With `wake`, those executions then
+    /// re-evaluate their conditions, and run any resulting actions.
     pub fn end_history(&mut self, wake: bool) -> usize {
         self.reach(None);
         self.input_for_all(Input::EndHistory);
@@ -206,15 +210,17 @@ impl<'w> Simulation<'w> {
         waiting
     }
 
-    /// Gives every customer an input that cannot be refused.
+    /// Sends `input` to every customer. Errors are ignored, so it must be an input that cannot be
+    /// refused.
     fn input_for_all(&mut self, input: Input<'_>) {
         for key in Vec::from_iter(self.customers.keys().cloned()) {
             let _ = self.input(&key, input);
         }
     }
 
-    /// Lets time pass: every timer due by then fires, at its own due time, in the order of due time, execution, arming.
-    /// Changes of membership, notices and dates come before the timers of the same instant.
+    /// Advances the clock to `to`, firing each timer at its own due time. Ties are ordered by
+    /// execution, and then by when the timers were set. Membership changes, audience notices and
+    /// date entries come before timers that are due at the same instant.
     pub fn advance(&mut self, to: Time) {
         loop {
             self.deliver_until(to);
@@ -248,7 +254,8 @@ impl<'w> Simulation<'w> {
         *fired += 1;
         if *fired <= FIRED_AT_ONCE {
             let _ = self.input(&key.customer, Input::timer(&key.slot(), &timer));
-            // A timer that changed nothing stays due, and is reported below.
+            // Requeue the execution even if the timer changed nothing. Such a timer keeps firing
+            // until it exceeds `FIRED_AT_ONCE` and is reported below.
             let due = self.execution(key).and_then(next_due);
             self.queue.extend(due.map(|due| (due, key.clone())));
             return;
@@ -272,7 +279,7 @@ impl<'w> Simulation<'w> {
         number.is_some_and(|number| self.result_of_number(key, number, result))
     }
 
-    /// Gives the result of the pending action with this number. Returns whether there was one.
+    /// Supplies the result of the pending action with this number. Returns whether there was one.
     pub fn result_of_number(&mut self, key: &Key, number: u64, result: AttemptResult) -> bool {
         self.reach(None);
         let was_pending = self.attempted(key, number, result);
@@ -313,12 +320,10 @@ impl<'w> Simulation<'w> {
         record.executions.get(&key.slot()).map(Arc::as_ref)
     }
 
-    /// A customer, by its key.
     pub fn customer(&self, key: &Identifier) -> Option<&Customer> {
         self.customers.get(key).map(|p| &*p.customer)
     }
 
-    /// One version of a journey.
     pub fn version(&self, name: &str, version: u32) -> Option<Arc<Compiled>> {
         self.journeys.version(name, version)
     }
@@ -344,7 +349,7 @@ impl<'w> Simulation<'w> {
             .flat_map(SimulatedCustomer::all)
     }
 
-    /// Every action so far, in the order made.
+    /// Every action so far, in order of creation.
     pub fn actions(&self) -> &[Recorded] {
         &self.actions
     }

@@ -72,7 +72,6 @@ const BY_THE_TEST: &str = "by the test";
 /// The results of a test file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TestReport {
-    /// The result of each test, in order.
     pub tests: Vec<TestResult>,
 }
 
@@ -97,7 +96,6 @@ pub struct Failure {
 }
 
 impl TestReport {
-    /// Whether everything was as expected.
     pub fn passed(&self) -> bool {
         self.tests.iter().all(|t| t.failures.is_empty())
     }
@@ -114,7 +112,6 @@ impl fmt::Display for Failure {
     }
 }
 
-/// The maximum size of a test file.
 pub const TEST_FILE_BYTES: usize = 1024 * 1024;
 
 /// Runs every test of a file on a journey.
@@ -170,7 +167,7 @@ fn problem(line: u64, column: u64, message: String) -> Problem {
 
 /// One test while it runs.
 struct TestRun<'c> {
-    /// The text of the file, which has the values as they were written.
+    /// The source of the test file, needed to read scalars exactly as they were written.
     text: &'c str,
     setting: &'c Setting,
     /// The live version.
@@ -205,14 +202,14 @@ struct Noted {
     incidents: Vec<String>,
     /// Whether the goal was reached in time, by execution.
     goals: BTreeMap<Key, bool>,
-    /// The groups that have been credited with a success, as `split/group`.
+    /// The split groups that have been credited with reaching the goal, as `split/group`.
     credited: Vec<String>,
-    /// The full record of decisions, which only trials keep.
+    /// Every decision in full. It is recorded only for a [`Trial`].
     shown: Option<trial::Shown>,
 }
 
 impl<'c> TestRun<'c> {
-    /// A test before its first step.
+    /// Sets up a test's simulation, ready for the first step.
     fn begin(test: &Spanned<Test>, text: &'c str, setting: &'c Setting) -> Result<Self, Problem> {
         let (line, column) = (test.referenced.line(), test.referenced.column());
         let here = |message: String| problem(line, column, message);
@@ -415,7 +412,8 @@ impl<'c> TestRun<'c> {
         Ok(self.simulation.signal(&signal))
     }
 
-    /// The executions that a signal was for.
+    /// The executions that received the signal, excluding those that only reacted to a change in
+    /// the customer.
     fn concerned(&self, step: &Step, outcome: SignalOutcome) -> Result<Vec<Key>, String> {
         let customer = self.customer(step)?;
         let parts = outcome.parts.into_iter().filter(|p| !p.woken);
@@ -529,7 +527,8 @@ fn by_hand(step: &Step) -> Option<CommandKind> {
     })
 }
 
-/// The identifiers of a customer: in the order of `identify_by`, then by rank, then by name.
+/// Parses a customer's identifiers, and sorts them by the journey's `identify_by`, then by their
+/// rank in the identity settings, then by name.
 fn identifiers(
     customer: &BTreeMap<String, String>,
     compiled: &Compiled,

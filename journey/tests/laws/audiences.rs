@@ -17,7 +17,8 @@ use sojourn_journey::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use steps::{AUDIENCES, CUSTOMERS, Step};
 
-/// Checks a law on one list of steps per seed. A failing list is shortened first.
+/// Checks a property on one random list of steps per seed. A failing list is shrunk before it is
+/// reported.
 fn check(law: impl Fn(&[Step], u64) -> Checked) {
     let (mut tried, mut applied) = (0, 0);
     for seed in seeds() {
@@ -47,7 +48,7 @@ fn pairs() -> impl Iterator<Item = (usize, usize)> {
     (0..CUSTOMERS).flat_map(|customer| (0..AUDIENCES).map(move |audience| (customer, audience)))
 }
 
-/// Performs a step, and the sweep that it may need.
+/// Performs a step, and then brings every customer's memberships up to date.
 fn perform(run: &mut Run, step: &Step) {
     run.perform(step);
     run.simulation.sweep();
@@ -128,11 +129,12 @@ fn order_duplicates_and_the_timing_of_sweeps_do_not_matter() {
     });
 }
 
-/// Whether the changes that a step causes must not be announced.
+/// Whether the membership changes that this step causes must not trigger `joins` or `leaves`.
 fn is_quiet(step: &Step) -> bool {
     match step {
         Step::Send(sent) => {
-            // A signal with attributes occurs a few microseconds earlier than its age says.
+            // `Run::send` backdates a signal with attributes by a few microseconds, which can make
+            // it just over a day old.
             let has_attributes = sent.plan.is_some() || sent.trial_ends.is_some();
             let is_nudged = has_attributes && sent.number > 0;
             sent.history || sent.age > DAY || (sent.age == DAY && is_nudged)
@@ -162,7 +164,8 @@ fn a_quiet_change_starts_and_moves_nothing() {
             }
             changed |= before.0 != members(&run);
             let has_merged = (0..CUSTOMERS).any(|c| before.2[c].others != run.people[c].others);
-            // A merge can remove a rival execution. Exit rules still apply, but an exit is not a move.
+            // A merge can stop one of two competing executions, so ignore moves after one. Exit
+            // rules still apply, but an exit is not a move.
             let has_moved = !has_merged && before.1 != executions(&run);
             if has_moved || run.simulation.notices().len() > notices {
                 return Err(format!("{step:?} reached a journey"));
@@ -178,7 +181,8 @@ fn a_quiet_change_starts_and_moves_nothing() {
     });
 }
 
-/// What journeys take each membership to be, and since when a signal has kept it as it is.
+/// Each membership as journeys believe it to be, and when a step last changed the actual
+/// membership.
 #[derive(Default)]
 struct Told {
     member: [[bool; AUDIENCES]; CUSTOMERS],
@@ -186,7 +190,8 @@ struct Told {
 }
 
 impl Told {
-    /// Takes a notice, which must say something new that has been true for `settle`.
+    /// Records a join or leave notice. It must report a change, and that change must have lasted
+    /// for the audience's `settle` period.
     fn hear(&mut self, run: &Run, notice: &Notice) -> Result<(), String> {
         let Some((name, joined)) = notice_of(&notice.signal.kind) else {
             return Ok(());
@@ -224,7 +229,8 @@ fn notices_alternate_and_every_lasting_change_is_announced_once() {
                 let entry = run.entry(customer, audience);
                 let member = entry.is_some_and(|entry| entry.member);
                 if has_merged(customer) {
-                    // The example tests cover which notices a merge keeps.
+                    // Accept the state after a merge as it is. `tests/rules/membership/merges.rs`
+                    // checks which notices a merge keeps.
                     told.member[customer][audience] = entry.is_some_and(|entry| entry.announced);
                     told.changed[customer][audience] = None;
                 } else if member != was && !matches!(step, Step::Wait(_)) {

@@ -1,4 +1,4 @@
-//! Law 7: imported history.
+//! Imported history affects a live execution only when the import is asked to wake it.
 
 use crate::journeys::EVERYTHING;
 use crate::scenario::{Operation, Row, Scenario};
@@ -52,7 +52,8 @@ fn the_past_acts_on_a_live_run_only_when_it_is_woken() {
             }
             world.step(&import);
             same(&before, &state(&world))?;
-            // A wake has no place in a hold's queue, so it need not match a signal that has one.
+            // During a hold, a signal is queued but a wake-up after an import is not, so their
+            // results may differ.
             if world.active("a").is_some_and(|run| run.hold.is_some()) {
                 return Ok(true);
             }

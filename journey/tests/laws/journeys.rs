@@ -5,15 +5,16 @@ use std::fmt::Write;
 
 pub const KINDS: [&str; 4] = ["x.o.a", "x.o.b", "x.o.c", "x.o.d"];
 pub const START: &str = "x.o.start";
-/// The type that leads to the goal from every stage, in a journey that has [`Journey::shortcut`].
+/// The signal type that leads to the goal from every stage, if [`Journey::shortcut`] is set.
 pub const PAID: &str = "x.o.paid";
 
-/// The parts of the language that a law allows.
+/// The language features that a generated journey may use.
 #[derive(Clone, Copy)]
 pub struct Allowed {
     /// `after`, `absent`, `idle`, repeats and windows.
     pub timers: bool,
-    /// `all`, `absent`, `idle` and repeats, which a journey of only `on`, `after` and `sequence` lacks.
+    /// `all`, `absent`, `idle` and repeats. Without these, the triggers are `on`, `after` and
+    /// `sequence`.
     pub patterns: bool,
     /// Conditions on facts, variables and the results of tasks.
     pub state: bool,
@@ -37,7 +38,7 @@ pub const EVERYTHING: Allowed = Allowed {
 pub struct Journey {
     pub reentry: &'static str,
     pub stages: Vec<Stage>,
-    /// Top-level keys.
+    /// Additional top-level keys, as YAML.
     pub extras: Vec<String>,
     /// The goal's stage and window.
     pub goal: Option<(usize, &'static str)>,
@@ -49,7 +50,7 @@ pub struct Journey {
 
 #[derive(Clone, Default)]
 pub struct Stage {
-    /// Keys that name no stage.
+    /// Additional stage keys, as YAML. They refer to no stage, so renaming does not affect them.
     pub extras: Vec<String>,
     pub repeat: Option<String>,
     pub ways: Vec<Way>,
@@ -71,7 +72,8 @@ pub struct Disguise {
     pub renamed: bool,
     pub reordered: bool,
     pub padded: bool,
-    /// Whether the padding adds no route between stages. A merge goes by routes, even those that nobody takes.
+    /// Whether the padding must not connect any new pair of stages. A merge considers which stages
+    /// are reachable, even through transitions that never fire.
     pub keeps_routes: bool,
 }
 
@@ -155,8 +157,9 @@ impl Journey {
                 let target = disguise.name(to);
                 repeats
                     .push("{ every: 17h, when: x.o.never == 1, do: [{ log: never }] }".to_owned());
-                // A repeat's waiting message outlasts a move only if nothing but timers leads to the next stage, so
-                // another route to that stage is not an equivalent change.
+                // A repeat's pending message survives a move only if timers are the only way to the
+                // next stage. Adding a signal transition to that stage would therefore change the
+                // behaviour.
                 let is_timed = |way: &Way| {
                     let timers = ["after", "absent", "idle"];
                     (way.keys.iter()).any(|key| timers.iter().any(|timer| key.starts_with(timer)))
@@ -308,7 +311,8 @@ impl Generator<'_> {
             } else {
                 format!("idle: [{kind}, {other}], for: {hours}h")
             }),
-            // Only forwards, so that conditions cannot form a loop that never waits.
+            // Conditions lead only to later stages, so that they cannot form a loop that never
+            // waits.
             5 | 6 if from + 1 < self.stages && !self.conditions().is_empty() => {
                 way.to = Some(from + 1 + self.random.below(self.stages - from - 1));
                 way.keys

@@ -1,4 +1,5 @@
-//! Laws that hold where features meet, checked on random journeys and operations.
+//! Property tests for interactions between features. Each property, or *law*, is checked on random
+//! journeys and operations.
 //!
 //! `SOJOURN_SEEDS=1..20001` runs other seeds. A failure is shrunk, and printed as a journey and a test file.
 
@@ -19,10 +20,10 @@ mod world;
 use random::Random;
 use scenario::Scenario;
 
-/// Whether a scenario met the law's conditions, or how it broke the law.
+/// `Ok(true)` if the property held, `Ok(false)` if the scenario did not meet its preconditions, or
+/// an error that describes the violation.
 type Checked = Result<bool, String>;
 
-/// The seeds to check.
 #[expect(
     clippy::disallowed_methods,
     reason = "the environment only selects seeds"
@@ -34,7 +35,7 @@ fn seeds() -> std::ops::Range<u64> {
     seeds.expect("SOJOURN_SEEDS is a range such as 1..20001")
 }
 
-/// Checks a law on one generated scenario per seed.
+/// Checks a property on one generated scenario per seed.
 fn check(generate: impl Fn(&mut Random) -> Scenario, law: impl Fn(&Scenario) -> Checked) {
     let (mut tried, mut applied) = (0, 0);
     for seed in seeds() {
@@ -54,7 +55,7 @@ fn check(generate: impl Fn(&mut Random) -> Scenario, law: impl Fn(&Scenario) -> 
     );
 }
 
-/// Fails with the lines that only one of two behaviours has.
+/// Compares two lists of lines, and reports those that appear in only one.
 fn same(expected: &[String], found: &[String]) -> Result<(), String> {
     if expected == found {
         return Ok(());

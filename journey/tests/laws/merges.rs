@@ -1,4 +1,4 @@
-//! Laws 4, 5, 6 and 9: merges and the goals of experiments.
+//! Properties of customer merges, and of how experiments count goals.
 
 use crate::journeys::{Allowed, EVERYTHING, PAID, START, Stage, Way};
 use crate::random::Random;
@@ -78,7 +78,8 @@ fn which_key_survives_changes_nothing() {
             let inheritance = |scenario: &Scenario| {
                 let world = World::new(scenario).take(&scenario.steps[..=index]);
                 let log = world.log.borrow();
-                // The key is part of a split's draw, so whatever follows one may differ.
+                // A customer's split group depends on their key, so the two scenarios may differ
+                // after a split.
                 let events = log
                     .events
                     .iter()

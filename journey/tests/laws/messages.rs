@@ -1,4 +1,4 @@
-//! Laws 3 and 8: holds, the order of messages, and outdated results.
+//! Properties of holds, message order and outdated action results.
 
 use crate::journeys::{Allowed, EVERYTHING};
 use crate::scenario::{Operation, Scenario};

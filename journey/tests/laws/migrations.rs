@@ -1,4 +1,4 @@
-//! Laws 1 and 2: migrations.
+//! Properties of migrations between journey versions.
 
 use crate::journeys::{Disguise, EVERYTHING, random_list};
 use crate::scenario::{Operation, Scenario};

@@ -10,7 +10,8 @@ use sojourn_journey::place::{Part, Place};
 use std::cell::Cell;
 use std::collections::BTreeSet;
 
-/// The words in places, notes and expressions.
+/// Keywords from place paths, internal execution state and expressions, which stage names could
+/// collide with.
 const RESERVED: &str = "stage entry exit on_move variable facts history enter leave stalled_after transition deadline \
     repeat remind split do escalate keep acted pinned vars action move from wake round signal customer execution now merged";
 
@@ -22,7 +23,8 @@ fn keys() -> Vec<&'static str> {
     Vec::from_iter(keys.filter(is_name).collect::<BTreeSet<_>>())
 }
 
-/// A scenario with every kind of place, incidents, and stages that customers pass straight through.
+/// A scenario with every kind of rule, with incidents, and with stages that customers pass straight
+/// through.
 fn eventful(random: &mut Random) -> Scenario {
     const TASK: &str = "[{ task: { to: staff, title: Call, cancel_on_leave: true } }]";
     const EMAIL: &str =
@@ -84,11 +86,12 @@ fn record(scenario: &Scenario, names: &[&str]) -> Vec<String> {
             EventKind::Action(action) => {
                 let place = Place::parse(&action.place);
                 assert!(!matches!(place.part, Part::Unknown(_)), "{place}");
-                // The fingerprint is a hash of the place, among other things.
+                // Ignore the fingerprint, because the stage's name is part of the hash.
                 action.fingerprint = None;
                 rest = String::from_utf8_lossy(&std::mem::take(&mut action.body)).into_owned();
             }
-            // This map is sorted by name, and repeats the request.
+            // Ignore the stage mapping: renaming changes its order, and it only repeats the
+            // request.
             EventKind::Migrated(migrated) => migrated.stages.clear(),
             _ => {}
         }
@@ -99,7 +102,8 @@ fn record(scenario: &Scenario, names: &[&str]) -> Vec<String> {
     lines.iter().map(|line| rename(line, names)).collect()
 }
 
-/// Gives the stages consecutive words, starting one further for each seed, so that every word names every stage.
+/// Names the stages with consecutive `words`, shifting by one for each seed, so that every word is
+/// tried for every stage.
 fn check_names(words: &[&'static str]) {
     let start = Cell::new(0);
     let named = |random: &mut Random| {

@@ -9,7 +9,8 @@ use sojourn_journey::event::EventKind;
 use sojourn_journey::execution::Status;
 use std::fmt::Write;
 
-/// The journey and its test file. Each step expects what happened, so the wrong expectation is there to be corrected.
+/// Returns the journey and its test file. Each step expects what actually happened, so correcting
+/// the wrong expectation gives a regression test.
 pub fn files(scenario: &Scenario) -> (String, String) {
     let mut tests = format!(
         "identity: {{ names: [id] }}\ncontact: {}\n",
@@ -55,7 +56,7 @@ pub fn files(scenario: &Scenario) -> (String, String) {
     (scenario.journey.text(Disguise::default()), tests)
 }
 
-/// The keys of a step's operation; none if it would do nothing.
+/// Formats a step's operation as test-file keys; empty if the operation would do nothing.
 fn operation(world: &World<'_>, scenario: &Scenario, step: &Step) -> String {
     let signal = |row: &Row| {
         format!(

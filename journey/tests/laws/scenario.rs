@@ -1,4 +1,4 @@
-//! A journey with up to 40 operations on two customers, and how to make it smaller.
+//! Generates and shrinks scenarios: a journey with up to 40 operations on two customers.
 
 use crate::journeys::{Allowed, Disguise, Journey, KINDS, START};
 use crate::random::Random;
@@ -21,9 +21,10 @@ pub struct Scenario {
 
 #[derive(Clone)]
 pub struct Step {
-    /// Seconds from the start. No two steps share a second of the hour, so none coincides with a timer.
+    /// Seconds from the start. Each step has a different offset within the hour, so that no step
+    /// coincides with a timer that another step started.
     pub at: i64,
-    /// `a` or `b`.
+    /// The customer: `a` or `b`.
     pub who: &'static str,
     pub what: Operation,
 }
@@ -34,12 +35,14 @@ pub enum Operation {
     Hold,
     Resume,
     Stop,
-    /// Settles one of the open tasks, counted from the oldest. `None` fails it.
+    /// Completes the open task at this index (oldest first) with an outcome, or fails it if the
+    /// outcome is `None`.
     Task(usize, Option<&'static str>),
     /// Merges the other customer into this one.
     Merge,
     Migrate,
-    /// Imports rows from before the start, and perhaps wakes the live runs.
+    /// Imports rows dated before the start. The flag says whether to wake live executions
+    /// afterwards.
     History(Vec<Row>, bool),
 }
 
@@ -80,7 +83,8 @@ impl Row {
 }
 
 impl Scenario {
-    /// Both of the `customers` enter, and then send signals, are held and resumed, and have tasks completed.
+    /// Generates a scenario in which the `customers` enter the journey, followed by random signals,
+    /// holds, resumes and task results.
     pub fn random(random: &mut Random, allowed: Allowed, customers: &[&'static str]) -> Scenario {
         let mut scenario = Scenario {
             journey: Journey::random(random, allowed),

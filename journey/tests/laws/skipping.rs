@@ -1,4 +1,5 @@
-//! Skipping an execution that has no use for a signal changes nothing.
+//! Skipping an execution for an irrelevant signal gives the same result as processing the signal in
+//! full.
 
 use crate::check;
 use crate::journeys::KINDS;
@@ -28,7 +29,8 @@ fn signal(kind: &str, data: &str, attributes: &str) -> Signal {
     }
 }
 
-/// Whether any execution would skip the signal. Fails if deciding it would give other events.
+/// Whether any execution would skip the signal. Fails if processing it in full would give different
+/// events.
 fn is_skipped(simulation: &Simulation<'_>, signal: &Signal, now: Moment) -> Result<bool, String> {
     let mut is_skipped = false;
     for state in simulation.executions() {

@@ -66,7 +66,7 @@ fn customer(who: &str) -> Identifier {
 
 #[derive(Default)]
 pub struct Log {
-    /// Every event, with the key that its execution started with.
+    /// Every event, with its execution's original key (from before any merge).
     pub events: Vec<(Key, Event)>,
     pub tally: Tally,
 }
@@ -107,7 +107,7 @@ impl<'s> World<'s> {
         }
     }
 
-    /// Runs all steps, and lets time pass.
+    /// Runs all steps, and then advances the clock to [`END`].
     pub fn run(scenario: &'s Scenario) -> World<'s> {
         World::new(scenario).take(&scenario.steps).finish()
     }
@@ -117,14 +117,13 @@ impl<'s> World<'s> {
         self
     }
 
-    /// Lets time pass until the same moment in every scenario.
+    /// Advances the clock to [`END`], so that all scenarios are compared at the same time.
     pub fn finish(mut self) -> Self {
         self.simulation.advance(time(END));
         assert_eq!(self.simulation.troubles(), [] as [String; 0]);
         self
     }
 
-    /// The active execution of a customer.
     pub fn active(&self, who: &str) -> Option<&Execution> {
         let key = self.simulation.key_for(&[customer(who)]).ok()??;
         self.simulation.executions_of(&key).find(|e| !e.is_ended())
@@ -140,7 +139,8 @@ impl<'s> World<'s> {
         tasks.nth(nth).map(|task| task.number)
     }
 
-    /// Takes a step. One that makes no sense now, such as resuming an execution that is not held, does nothing.
+    /// Runs a step. A step that does not apply, such as resuming an execution that is not held,
+    /// does nothing.
     pub fn step(&mut self, step: &Step) {
         self.simulation.advance(time(step.at));
         match &step.what {
@@ -268,7 +268,7 @@ impl<'s> World<'s> {
         lines
     }
 
-    /// The subjects of the messages that were created from a time on, sorted.
+    /// The subjects of the messages created at or after `from`, sorted.
     pub fn created(&self, from: Time) -> Vec<String> {
         let actions = self.simulation.actions().iter().filter(|a| a.at >= from);
         let mut subjects: Vec<String> = actions.filter_map(|a| subject(&a.action)).collect();

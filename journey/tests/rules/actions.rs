@@ -1,4 +1,5 @@
-//! Actions are rendered when decided, stay pending until settled, and never block a move.
+//! Actions are rendered when they are created, stay pending until they have a final result, and
+//! never block a move.
 
 use crate::helper::{World, at, check, key, signal};
 use sojourn_journey::customer::Customer;
@@ -66,7 +67,7 @@ fn the_result_of_an_awaited_action_is_a_fact() {
             ),
         ],
     );
-    // The result of an earlier visit is not the result of this one.
+    // An action's result from an earlier visit does not count for the current visit.
     check(
         SCORE,
         &[
@@ -391,8 +392,8 @@ stages:
     let [(_, stuck)] = free(&state)[..] else {
         panic!("one list, one action: {:?}", free(&state));
     };
-    // The second of the list could not be rendered; the third waits for the first, which fails for hours. The next round
-    // waits for neither.
+    // The list's second action could not be rendered. The third waits for the first, which stays
+    // pending for hours. Neither blocks the next round.
     round(&mut state, "2h");
     let [first, (place, second)] = free(&state)[..] else {
         panic!("two rounds: {:?}", free(&state));

@@ -1,4 +1,4 @@
-//! Audience files: their messages, and their use in journey tests, trials and replays.
+//! Audience files: their error messages, and their use in journey tests, trials and replays.
 
 use crate::helper::{at, compile, problems, signal};
 use sojourn_journey::audience::Audience;

@@ -37,7 +37,7 @@ fn verdict(keys: &str, when: &str, signals: &[String], later: &str) -> &'static 
     }
 }
 
-/// The console writes this for *is in the next*.
+/// The console generates this condition for its *is in the next* operator.
 #[test]
 fn the_coming_days_include_today_but_not_a_time_that_has_passed() {
     let when = "T - duration('7d') <= now && (T > now || T.getHours() + T.getMinutes() + T.getSeconds() == 0 && T + duration('1d') > now)";

@@ -115,7 +115,8 @@ fn while_held_nothing_moves_signals_wait_and_timers_fire_on_resume_in_order() {
             ("1d", "hold", "", "held ann"),
             ("2d", "a.back", "held", "queue a.back"),
             ("6d", "a.up", "held", "waits one/1 | queue a.up"),
-            // The signal that waited first, then the timer, then the signal that came after it.
+            // Resuming processes the inputs in their original order: the first signal, the timer,
+            // and then the second signal.
             (
                 "7d",
                 "resume",

@@ -266,7 +266,8 @@ fn the_record_forgets_the_runs_that_ended_first_and_gives_no_number_twice() {
         by: None,
         lapsed: None,
     };
-    // The oldest of all stays active; the others end in the reverse order of their start.
+    // The oldest run stays active. The others end in the reverse of the order in which they
+    // started.
     note(&mut customer, "active", 1, 0, started("active", 1));
     let run_of = |n| if n == RUNS - 1 { 7 } else { 1 };
     for n in 1..RUNS {

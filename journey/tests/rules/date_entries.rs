@@ -25,7 +25,7 @@ fn journey(keys: &str) -> Arc<Compiled> {
     compile(&text(keys))
 }
 
-/// One customer under one rule.
+/// One customer's scheduled dates under a date entry rule.
 struct Record {
     rules: DateEntries,
     customer: Customer,
@@ -88,7 +88,8 @@ fn schedules_follow_the_calendar() {
     let table = [
         (local, "1990-05-17", "2026-05-14T07:00 2027-05-14T07:00"),
         (local, "1990-01-02", "2026-12-30T08:00 2027-12-30T08:00"),
-        // 09:00 in Berlin is the present, so it is not in the future.
+        // Three days before 8 January at 09:00 in Berlin is exactly now, so the first future
+        // occurrence is next year's.
         (local, "1990-01-08", "2027-01-05T08:00"),
         (
             "every: year, zone: customer.typo",
@@ -437,7 +438,7 @@ stages:
         ("1d15h", ""),
         ("1d16h", "start plain 1"),
         ("2d16h", "start a 1 | completed a done"),
-        // The execution from last year hears nothing.
+        // Last year's execution does not receive the new date signal.
         ("366d16h", "start round 2 | completed round done"),
     ] {
         assert_eq!(world.step(when, "wait").1, expected, "{when}");
@@ -482,7 +483,8 @@ fn mistakes_are_errors() {
 
 #[test]
 fn a_cap_keeps_its_count_when_other_rules_come_and_go() {
-    // One customer fills the 30-day rule of `[30, 14]`. After the edits, another is due on the same day.
+    // The rules fire 30 and 14 days before the date, and one customer uses up the 30-day rule's
+    // cap. After the rules are edited, a second customer becomes due on the same day.
     for cap in ["per_day: 1", "per_day: 9, at_most: 1"] {
         let version = |days: &[u32]| {
             let rule = |days| format!("{{ date: customer.d, offset: -{days}d, {cap} }}");

@@ -1,4 +1,5 @@
-//! Exit rules after quiet changes of membership.
+//! Exit rules still apply when a membership changes without a notice, as after an import or an edit
+//! to the audience.
 
 use crate::helper::{World, at, compile, key, signal};
 use sojourn_journey::activity::Collector;

@@ -229,7 +229,7 @@ fn a_delay_at_a_field_is_armed_again_only_when_its_time_changes() {
     check(&journey, &steps);
 }
 
-/// A journey's deadline at a field, and an action whose result ends it.
+/// A journey whose deadline is read from a fact, and which an action's result can complete.
 fn deadline_at_field() -> String {
     stage(
         "    enter: [{ webhook: { to: bank, await: w } }]\n    transitions: [{ to: end, when: 'action.w.status == \"done\"' }, { to: two, when: 'Crm.Deal.Won == true' }]",
@@ -269,7 +269,7 @@ fn an_ended_execution_waits_for_nothing() {
     assert!(events.ends_with("completed end done"), "{events}");
     assert!(world.execution().timers.is_empty());
 
-    // The same, by a signal that also brings something new.
+    // No timer remains either if the signal that ends the execution also sets the deadline's date.
     let mut world = World::new(&[&deadline_at_field().replace("to: two", "to: end")]);
     world.step("0s", "a.start");
     let both = r#"Crm.Deal.updated {"Won":true,"Due":"2026-01-09T08:00:00Z"}"#;

@@ -1,4 +1,4 @@
-//! The texts of email actions, and the signals about an email.
+//! Rendering of email actions, and routing of the signals that report on an email.
 
 use crate::helper::{World, check, check_all};
 use sojourn_journey::compile::{Journey, Known};
@@ -38,7 +38,7 @@ fn a_default_replaces_missing_null_and_empty_values() {
         (name, r#"{"name":false}"#, Some("false")),
         (first_name, r#"{"name":"Ann_Lee"}"#, Some("Ann")),
         (first_name, r#"{"name":null}"#, Some("there")),
-        // A mistake is not hidden.
+        // The default does not hide a type error.
         (first_name, r#"{"name":5}"#, None),
         (chain, r#"{"name":"Ann"}"#, Some("Ann")),
         (chain, "{}", Some("a | b }}")),

@@ -89,7 +89,7 @@ fn re_entry() {
         "started one",
         "start one 1",
     );
-    // The default: after the end, without a wait.
+    // By default, a customer can re-enter as soon as the previous run has ended.
     check(
         &journey(""),
         &[

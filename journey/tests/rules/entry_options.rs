@@ -53,7 +53,8 @@ fn dates_follow_the_journeys_zone_and_include_the_last_day() {
             ("15h", "a.invite", "started invited", "*"),
             ("2d14h59m59s", "a.invite of=c2", "started invited", "*"),
             ("2d15h", "a.invite of=c3", late, ""),
-            // A signal that occurred in time may arrive late, and those inside carry on.
+            // After the rule closes, a late signal that occurred in time is still admitted, and
+            // existing executions continue.
             ("2d16h", "a.invite of=c3 at=-2h", "started invited", "*"),
             ("9d", "a.done", "moved invited -> done", "*"),
         ],

@@ -25,7 +25,7 @@ stages:
     ))
 }
 
-/// Counts from each group's customers and goals.
+/// Builds a tally from each group's `(customers, goals)`.
 fn counts(groups: &[(u64, u64)]) -> SplitTally {
     let named = NAMES.iter().zip(groups);
     let groups = named.map(|(name, &(customers, goals))| {
@@ -111,8 +111,8 @@ fn random(state: &mut u64) -> f64 {
     ((z ^ (z >> 31)) >> 11) as f64 / (1_u64 << 53) as f64
 }
 
-/// The winners of 1,000 experiments, each of which stops at the first daily look that names one. Both groups gain 50
-/// customers a day for 200 days.
+/// The winners of 1,000 experiments, each of which stops at the first daily check that declares a
+/// winner. Both groups gain 50 customers a day for 200 days.
 fn winners(rates: [f64; 2]) -> Vec<String> {
     let journey = journey(&[50, 50]);
     let experiment = |mut seed: u64| {

@@ -26,7 +26,7 @@ stages:
 
 const FAILED: &str = r#"failed no | incident one/enter/0: action failed at attempt 1: no | fact action.score.status="failed""#;
 
-/// The first action has failed.
+/// A simulation in which the first action has just failed.
 fn failed_once() -> World {
     let mut world = World::new(&[SCORE]);
     world.step("0s", "a.start");
@@ -95,7 +95,7 @@ fn a_new_key_is_the_number_of_the_retry_and_stays_for_its_attempts() {
     assert_eq!(key(&world), (1, next));
     world.step("3m", "retry score");
     assert_eq!(key(&world), (1, next));
-    // It fails once more, and is retried with the key that it has.
+    // The action fails again, and an ordinary retry keeps its current idempotency key.
     world.step("4m", "failed score");
     assert_eq!(world.execution().failed[0].attempts, 3);
     world.step("5m", "again score");

@@ -14,22 +14,29 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 
-/// Where every clock starts.
+/// The start time of every test: 5 January 2026 at 08:00 UTC, in microseconds.
 pub const START: i64 = 1_767_600_000_000_000;
 
 /// A step: its time since the start, its input, the expected answer and the expected events.
 ///
-/// What: `TYPE`, `TYPE {json}`, `TYPE {json} id=… at=-1h of=ID and=NAME:VALUE attributes={json}`, `wait`, `hold`, `resume`, `stop OUTCOME`,
-/// `override STAGE`, `override+ STAGE` (with actions), `visit N override STAGE`, `done ACTION`, `failed ACTION`,
-/// `skipped ACTION`, `retry ACTION`, `defer ACTION`; by hand on the failed action of a name or place: `again ACTION`,
-/// `again+ ACTION` (with a new key), `skip ACTION`; `clear` (the incident).
-/// Answer: the fates of a signal (joined by ` & `), `no_match`, or a part of a refusal, or nothing.
-/// Events: everything that happened since the step before, joined by ` | `; `*` takes any.
+/// The input is a signal (`TYPE`, `TYPE {json}` or `TYPE {json} id=… at=-1h of=ID and=NAME:VALUE
+/// attributes={json}`), `wait`, an action's result (`done`, `failed`, `skipped`, `retry` or `defer`, followed by `ACTION`),
+/// or a command.
+///
+/// The commands are `hold`, `resume`, `stop OUTCOME`, `override STAGE`, `override+ STAGE` (with
+/// actions), `visit N override STAGE` and `clear` (the incident). For a failed action, given by
+/// name or place, there are also `again ACTION`, `again+ ACTION` (with a new key) and
+/// `skip ACTION`.
+///
+/// The answer is the signal's result in each execution (joined by ` & `), `no_match`, a substring
+/// of a refusal, or empty. The events are all those since the previous step, joined by ` | `; `*`
+/// matches anything.
 pub type Step<'a> = (&'a str, &'a str, &'a str, &'a str);
 
 pub fn compile(text: &str) -> Arc<Compiled> {
     thread_local! {
-        /// Each case of a property asks for the same journey, and compiling it takes longer than the case.
+        /// A cache, because property tests use the same journey for every case, and compiling it
+        /// takes longer than running the case.
         static COMPILED: RefCell<BTreeMap<String, Arc<Compiled>>> = RefCell::default();
     }
     let compile = || match Journey::compile(text, &Known::default()) {
@@ -157,7 +164,7 @@ impl World {
             .collect()
     }
 
-    /// The execution that commands are for: the latest.
+    /// The most recently started execution, which commands apply to.
     pub fn execution(&self) -> &Execution {
         let all = self.simulation.executions();
         all.max_by_key(|e| (e.started.at, e.run))
@@ -333,7 +340,7 @@ pub fn check(journey: &str, steps: &[Step<'_>]) -> World {
     check_all(&[journey], steps)
 }
 
-/// The same with several journeys.
+/// Like [`check`], with several journeys.
 pub fn check_all(journeys: &[&str], steps: &[Step<'_>]) -> World {
     let mut world = World::new(journeys);
     for (number, (when, what, answer, events)) in steps.iter().enumerate() {

@@ -1,4 +1,5 @@
-//! Imported history produces the state that it would have at the time, but no actions.
+//! Importing history produces the same state as if the signals had arrived live, but runs no
+//! actions.
 
 use crate::helper::{World, at, compile, key, short, signal};
 use proptest::prelude::*;
@@ -16,12 +17,13 @@ use sojourn_journey::tally::Tally;
 use sojourn_journey::time::Time;
 use std::sync::Arc;
 
-/// One customer in one journey, driven as a server drives them. Unlike a simulation's clock, this one is in the present.
+/// Drives one customer through one journey, as a server does. Its clock stays in the present while
+/// past rows are imported, whereas a simulation's clock follows the rows.
 pub struct Owner {
     journey: Arc<Compiled>,
     now: Time,
     customer: Arc<Customer>,
-    /// By run, from 1.
+    /// The customer's executions. Run `n` is at index `n - 1`.
     runs: Vec<Execution>,
     tally: Tally,
     log: Vec<String>,
@@ -108,7 +110,7 @@ impl Owner {
         }
     }
 
-    /// Lets the present move on, and fires the scheduler's timers.
+    /// Advances the clock, firing due timers as the scheduler would.
     fn wait(&mut self, until: Time) {
         while let Some(timer) = next_timer(self.last()).filter(|t| t.due <= until).cloned() {
             self.now = self.now.max(timer.due);
@@ -148,7 +150,8 @@ impl Owner {
     }
 
     fn apply(&mut self, run: u32, events: &[Event]) {
-        // A stored decision has one pair of times for each execution.
+        // Storage keeps one `at` and `occurred` per decision and execution, so all these events
+        // must share them.
         let times = |event: &Event| (event.at, event.occurred);
         assert!(
             events
@@ -168,7 +171,7 @@ impl Owner {
     }
 }
 
-/// Given a journey and the present time, each step gives these events; `*` accepts any.
+/// Runs the steps with the clock at `now`, and checks each step's events. `*` matches anything.
 fn check(journey: &str, now: &str, steps: &[(&str, &str)]) -> Owner {
     let mut owner = Owner::new(journey, now);
     for (step, expected) in steps {
@@ -290,7 +293,7 @@ fn a_row_from_during_a_live_run_moves_it_silently() {
     let start = r#"live a.signup attributes={"email":"a@example.org"}"#;
     let paid = "trial>paid 2 (signal trial/0) | do paid/enter/0 | completed paid converted | skipped history import";
     let steps = [(start, "*"), ("wait 404d", ""), ("row 402d a.paid", paid)];
-    // The live welcome message is still owed.
+    // The welcome message from the live signal is still pending.
     assert_eq!(check(TRIAL, "400d", &steps).last().owed.len(), 1);
 }
 
@@ -332,7 +335,8 @@ fn years_of_a_repeat_take_one_step_and_count_towards_its_limit() {
 
 #[test]
 fn a_loop_of_timers_is_bounded_and_reported() {
-    // With the first trigger, the loop goes on in the present. With the second, it takes no time and has to be cut.
+    // With `after: 1h`, the loop keeps a timer and continues in the present. With a past date, it
+    // never advances in time and must be stopped.
     for (trigger, timers) in [("after: 1h", 1), (r#"at: '"2020-01-01T00:00:00Z"'"#, 0)] {
         let journey = format!(
             "journey: j\nentry: [{{ on: a.start }}]\nstages:\n\
@@ -440,7 +444,7 @@ stages:
     end: done
 "#;
 
-/// Rows after the first, as hours since the one before and a signal.
+/// Random history rows, each as the hours since the previous row and a signal.
 fn rows() -> impl Strategy<Value = Vec<(u32, String)>> {
     let kinds = [
         "a.start", "a.up", "a.p", "a.q", "a.back", "a.end", "a.gone", "a.moved",
@@ -494,7 +498,8 @@ fn compare(journey: &str, rows: &[(u32, String)], later: u32, held: bool) {
         owner.runs.iter().map(comparable).collect::<Vec<_>>(),
         expected
     );
-    // `Owner` takes no turns, so it does not note which signal ended a run. `late_entries` checks that for imports.
+    // `Owner` bypasses the `turn` module, which records the signal that ended a run, so ignore that
+    // field. `late_entries` checks it for imports.
     let mut customer = world
         .simulation
         .customer(&key())
@@ -527,7 +532,8 @@ proptest! {
         compare(EVERYTHING, &rows, later, false);
     }
 
-    /// A held run takes all of the customer's rows, so none of them can start another.
+    /// A held execution queues all of the customer's rows, so none of them can start another run.
+    /// Re-entry is disabled so that the simulation agrees.
     #[test]
     fn so_does_an_import_into_a_held_execution(rows in rows(), later in 0..400u32) {
         let once = EVERYTHING.replace("mode: after_exit, wait: 2d", "mode: never");

@@ -113,7 +113,7 @@ fn an_action_in_backoff_can_be_retried_or_skipped_manually() {
     );
     let owed = &world.execution().owed[0];
     assert_eq!((owed.next, owed.attempts, owed.before), (None, 1, 1));
-    // Nothing has failed since.
+    // A second retry is refused, because the action has not failed again.
     let (answer, _) = world.step("1m", &again);
     assert!(answer.contains("it is still pending"), "{answer}");
 

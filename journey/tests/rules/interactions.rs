@@ -1,4 +1,4 @@
-//! Runs the journey tests in `tests/interactions`, which cover the rules that apply where features meet.
+//! Runs the journey tests in `tests/interactions`, which cover interactions between features.
 
 use crate::helper::compile;
 use sojourn_journey::testfile;

@@ -37,7 +37,8 @@ fn only_an_entry_from_before_the_ending_is_refused() {
         ),
         (CART, &["order.placed"], "1h", "started"),
         (CART, &["order.placed at=-90m"], "2h", "started"),
-        // Midnight is a date without a time of day.
+        // A signal at exactly midnight counts as having only a date, so it may have occurred after
+        // the order.
         (CART, &["order.placed"], "11h", "started"),
         (CART, &["stop"], "2h", "started"),
         (&both, &["order.placed"], "2h", "started"),

@@ -102,7 +102,8 @@ fn junk_is_dropped_and_the_strongest_identifier_leads() {
 
 #[test]
 fn stronger_identifiers_that_differ_are_a_conflict() {
-    // ours, theirs, the signal (whose last identifier connects them), and whether they conflict
+    // (our identifiers, their identifiers, the signal's identifiers, whether they conflict). The
+    // signal's last identifier connects the two customers.
     for (ours, theirs, signal, conflicts) in [
         ("crm_id=1", "email=a@x", "crm_id=1 email=a@x", false),
         ("crm_id=1", "crm_id=2 email=a@x", "crm_id=1 email=a@x", true),

@@ -1,4 +1,4 @@
-//! Liquid in texts: its meaning, its refusals and limits, and what stays as it was.
+//! Liquid templates: their semantics, errors and limits, and compatibility with plain placeholders.
 
 mod formats;
 mod golden;
@@ -16,7 +16,8 @@ const ANN: &str = r#"{"name":"Ann Lee","plan":"free","none":null,"no":false,"n":
     "tags":["b","a"],"shirt":{"colour":"red"},"typed":"<i>a & b</i>","note":"x\n<y>","script":"javascript:go()",
     "items":[{"title":"Mug","price":19.9,"count":3},{"title":"Tea","price":4.5,"count":1,"gift":true}]}"#;
 
-/// The fields are both the customer's attributes and the signal's data.
+/// Calls `run` with a scope in which `fields` are both the customer's attributes and the signal's
+/// data.
 fn with_scope<T>(fields: &str, run: impl FnOnce(&Scope<'_>) -> T) -> T {
     let now = Time::parse("2027-01-05T17:00:00Z").unwrap();
     let mut customer = Customer::new(key());

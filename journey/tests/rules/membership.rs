@@ -54,7 +54,7 @@ fn device() -> Identifier {
     Identifier::new("device", "d1").expect("an identifier")
 }
 
-/// Sends a signal now, after changing what its short form cannot say.
+/// Sends a signal now. `change` sets any fields that the step notation cannot express.
 fn send(world: &mut World, text: &str, change: impl FnOnce(&mut Signal)) {
     let now = world.simulation.clock().expect("a time");
     let mut signal = signal(text, &format!("{text} {now}"), now);

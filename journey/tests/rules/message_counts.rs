@@ -1,4 +1,4 @@
-//! Counts of messages, and counts by transition that replicas agree on.
+//! Message counts, and the agreement of replicas on transition counts.
 
 use crate::helper::{World, key};
 use sojourn_journey::event::Event;

@@ -1,4 +1,4 @@
-//! Which waiting messages an ending withdraws.
+//! Tests which pending messages are withdrawn when an execution ends.
 
 use crate::helper::{World, compile};
 use sojourn_journey::contact::message::{Standing, action_at, standing};

@@ -1,4 +1,4 @@
-//! One execution that can be migrated, for the tests of migration.
+//! A fixture for migration tests, which drives a single execution.
 
 use crate::helper::{START, at, compile, key, short, signal};
 use sojourn_journey::compiled::Compiled;
@@ -112,7 +112,8 @@ impl Run {
         self
     }
 
-    /// Migrates to the next version, and returns what the plan predicted. `options` has `OLD=NEW` and `recompute`.
+    /// Migrates to the next version, and returns what the plan predicted. `options` is a
+    /// space-separated list of stage mappings (`OLD=NEW`) and, optionally, `recompute`.
     pub fn try_migrate(&mut self, text: &str, options: &str) -> Result<Preview, String> {
         let pairs = options.split(' ').filter_map(|word| word.split_once('='));
         let migration = Migration {

@@ -26,7 +26,8 @@ fn with(keys: &str) -> String {
 fn timers_follow_their_counterparts() {
     let log = |text: &str| format!("do: [{{ log: {text} }}]");
     let (a, b) = (log("a"), log("b"));
-    // The old and new stage, and the timers after a migration on day 5: as usual, and recomputed.
+    // (old stage, new stage, timers after a migration on day 5, timers after the same migration
+    // with `recompute`)
     let table = [
         (
             ways("{ to: lost, after: 14d }"),

@@ -15,7 +15,8 @@ const TRANSITIONS: [&str; 6] = [
     "{ all: [a.b.changed, { on: a.b.changed, where: signal.data.n > 3 }, a.b.r], do: [{ log: all }] }",
 ];
 
-/// The same stage, with parts that never apply inserted before all the others.
+/// The journey under test. With `is_shifted`, rules that never fire are inserted first, which
+/// changes the index of every other rule.
 fn version(is_shifted: bool) -> String {
     let inserted = |part: &'static str| if is_shifted { part } else { "" };
     let stage = format!(

@@ -116,7 +116,8 @@ proptest! {
             let what = format!(r#"a.n.x {{"state":{value}}}"#);
             world.simulation.signal(&signal(&what, &format!("n{n}"), occurred));
         }
-        // The last of the newest.
+        // `max_by_key` returns the last of several equally new values, which is the one that should
+        // win.
         let newest = values.iter().max_by_key(|(hour, _)| *hour).map(|(_, value)| Value::Int(*value));
         let state = world.execution();
         prop_assert_eq!(state.vars.get("state"), newest.as_ref());

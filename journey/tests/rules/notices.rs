@@ -39,7 +39,8 @@ fn world(journeys: &[&str]) -> World {
     world
 }
 
-/// Checks the events of each step. The `unmatched` of the signals that set the plan is left out.
+/// Checks the events of each step. Ignores the `unmatched` events of the signals that only set the
+/// plan.
 fn events(journeys: &[&str], steps: &[(&str, &str, &str)]) -> World {
     let mut world = world(journeys);
     for (when, what, expected) in steps {
@@ -106,7 +107,7 @@ fn a_notice_passes_by_the_executions_that_do_not_name_it() {
             ("1m", "wait", "start one 1"),
         ],
     );
-    // Naming it in an entry rule is not enough for an execution that is already running.
+    // A running execution does not receive a notice that only an entry rule names.
     events(
         &[&listener],
         &[

@@ -10,7 +10,7 @@ use sojourn_journey::linking::Settings;
 use sojourn_journey::signal::Identifier;
 use std::sync::Arc;
 
-/// Pauses the journey, and takes the steps a minute apart.
+/// Pauses the journey, and runs the steps a minute apart.
 fn paused(mut world: World, steps: &[&str]) -> World {
     world.simulation.pause("cart");
     for (step, minute) in steps.iter().zip(1..) {
@@ -223,7 +223,7 @@ fn each_of_several_runs_gets_its_signal_after_its_timer() {
     }
 }
 
-/// A signal that takes up most of a queue's room.
+/// A signal that uses most of a queue's byte limit.
 fn large(kind: &str) -> String {
     format!(r#"{kind} {{"text":"{}"}}"#, "x".repeat(140_000))
 }
@@ -269,7 +269,7 @@ fn the_idle_period_of_a_waiting_entry_starts_on_activation() {
     }
 }
 
-/// Two waits, and then the only stage that listens for the order.
+/// The cart journey, with two timed stages before the only stage that listens for the order.
 fn slow_cart(settings: &str) -> String {
     let stages = "stages:
   - { stage: new, transitions: [{ to: older, after: 30m }] }
@@ -277,7 +277,8 @@ fn slow_cart(settings: &str) -> String {
     CART.replace("stages:", &format!("{settings}\n{stages}"))
 }
 
-/// The final stages after steps that each follow a gap in minutes, with a pause from step `from` until after the last.
+/// Runs the steps, each after its delay in minutes, and returns the final stages. The journey is
+/// paused from step `from` until after the last step.
 fn endings(journey: &str, steps: &[(u32, &str)], from: usize) -> Vec<String> {
     let (mut world, mut minute) = (World::new(&[journey]), 0);
     for (number, (gap, step)) in steps.iter().enumerate() {
@@ -362,7 +363,9 @@ proptest! {
         has_orders in any::<bool>(),
     ) {
         let kinds = [CARTS[0], CARTS[1], "web.viewed", ORDERS[0], ORDERS[1], "order.placed"];
-        // A run that could lapse during the pause would rightly take a later order instead.
+        // With orders, use a timeout that outlasts the pause. Otherwise a run that times out
+        // without the pause would correctly receive a later order with it, and the endings would
+        // differ.
         let (used, lapse) = if has_orders { (6, "7d") } else { (3, "30m") };
         let journey = slow_cart(SETTINGS[settings]).replace("7d", lapse);
         let steps = Vec::from_iter(steps.into_iter().map(|(gap, kind)| (gap, kinds[kind % used])));

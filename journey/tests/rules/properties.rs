@@ -49,7 +49,7 @@ fn steps() -> impl Strategy<Value = Vec<(u32, String)>> {
         "a.start", "a.up", "a.p", "a.q", "a.back", "a.end", "a.gone", "x.y",
     ];
     let signal = (prop::sample::select(kinds.to_vec()), 0..6, 0..4u32).prop_map(|(kind, n, id)| {
-        // Some ids come twice.
+        // Reuse some IDs, to produce duplicates.
         let id = if id == 0 {
             String::new()
         } else {
@@ -93,7 +93,7 @@ fn run(steps: &[(u32, String)]) -> World {
     world
 }
 
-/// The states of one execution, from before its first event on.
+/// The state of one execution after each of its events.
 fn states(world: &World, of: &Key) -> Vec<Execution> {
     let mut states: Vec<Execution> = Vec::new();
     for (key, event) in world.events() {
@@ -132,7 +132,6 @@ proptest! {
         }
     }
 
-    /// A duplicate changes nothing, at any point.
     #[test]
     fn a_duplicate_changes_nothing(steps in steps(), at in any::<prop::sample::Index>()) {
         let mut world = run(&steps);
@@ -217,7 +216,7 @@ proptest! {
         }
     }
 
-    /// An action that is settled stays settled: a late second result changes nothing.
+    /// Once an action has a final result, a second result changes nothing.
     #[test]
     fn a_late_result_changes_nothing(steps in steps()) {
         let world = run(&steps);
@@ -236,8 +235,8 @@ proptest! {
         }
     }
 
-    /// An action's incident always refers to one that has failed, is being retried manually or keeps failing. Pending and
-    /// failed actions have unique numbers and keys.
+    /// An action's incident always refers to an action that has failed, is being retried manually
+    /// or keeps failing. Pending and failed actions have unique numbers and keys.
     #[test]
     fn an_incident_of_an_action_belongs_to_one(steps in steps()) {
         let world = run(&steps);
@@ -257,7 +256,6 @@ proptest! {
         }
     }
 
-    /// The same inputs give the same events.
     #[test]
     fn the_same_inputs_give_the_same_events(steps in steps()) {
         prop_assert_eq!(run(&steps).events(), run(&steps).events());

@@ -12,7 +12,7 @@ const COLOUR_TESTS: &str = include_str!("../../../examples/colour/colour.test.ya
 const LOAN: &str = include_str!("../../../examples/loan/journey.yaml");
 const LOAN_TESTS: &str = include_str!("../../../examples/loan/loan.test.yaml");
 
-/// Every step as `line receipt stage`.
+/// Runs a trial, and formats each step as `line receipt stage`.
 fn tried(tests: &str, compiled: &Arc<Compiled>) -> Trial<String> {
     try_out_checked(
         tests,
@@ -262,7 +262,7 @@ fn transitions_are_matched_across_versions() {
     let place = |n: usize| format!("stage/nudged/transition/{n}");
     assert_eq!(found.get(&place(0)), Some(&place(1)), "{found:#?}");
     assert_eq!(found.get(&place(1)), Some(&place(2)), "{found:#?}");
-    // All others are where they were.
+    // All other transitions keep their positions.
     let moved = found.iter().filter(|(old, new)| old != new);
     assert_eq!(moved.count(), 2, "{found:#?}");
     // A transition with a new target counts as a different transition.

@@ -22,7 +22,7 @@ stages:
 }
 
 const USUAL: &str = "before: vars.starts, by: [1d, 1h], zone: vars.zone, do: [log: '{{ round }}']";
-/// Three days after the clock starts.
+/// An entry signal whose date is three days after the clock starts.
 const START: &str = r#"a.start {"starts":"2026-01-08T08:00:00Z"}"#;
 
 /// The time and round of each reminder within a year of these steps.
@@ -166,7 +166,8 @@ fn after_a_hold_only_the_latest_round_is_sent_and_only_before_the_date() {
     assert_eq!(held(other, "52h"), ["01-07T12:00 #1", "01-08T07:00 #2"]);
     assert_eq!(held(other, "71h30m"), ["01-08T07:30 #2"]);
     assert_eq!(held(other, "73h"), [""; 0]);
-    // These arrive after the first round became due, and still go first.
+    // These signals arrive after the first round became due, but are still processed before it on
+    // resume.
     assert_eq!(held("a.end", "52h"), [""; 0]);
     let moved = r#"a.moved {"starts":"2026-01-10T08:00:00Z"}"#;
     assert_eq!(held(moved, "52h"), ["01-09T08:00 #1", "01-10T07:00 #2"]);

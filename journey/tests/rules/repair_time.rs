@@ -1,4 +1,4 @@
-//! Repairing executions and records that were decided 30 days in the future.
+//! Repairs executions and customer records that were written while the clock was 30 days ahead.
 
 use crate::helper::{World, at, key, signal};
 use sojourn_journey::contact::consent::unsubscribed_at;
@@ -23,7 +23,7 @@ stages:
       - { to: end, absent: a.paid, after: a.billed, within: 3d }
   - { stage: end, end: done }
 ";
-/// Its date is 55 days after the clock starts.
+/// An entry signal whose date is 55 days after the clock starts.
 const START: &str = r#"a.start {"date":"2026-03-01T08:00:00Z"}"#;
 
 fn world(steps: &[(&str, &str)]) -> World {

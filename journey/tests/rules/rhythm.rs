@@ -67,7 +67,7 @@ fn a_repeat_that_missed_rounds_fires_once_and_keeps_its_schedule() {
 
 #[test]
 fn a_repeat_by_the_calendar_counts_from_its_begin() {
-    // (every, when the visit begins, at what times it fires)
+    // (interval, start of the visit, expected firing times)
     let cases: [(&str, &str, &[&str]); 4] = [
         (
             "{ months: 1, zone: Europe/Amsterdam }",

@@ -1,4 +1,4 @@
-//! What one signal does to one execution: rules 1 to 6.
+//! The rules for processing one signal in one execution, numbered in the order in which they apply.
 
 use crate::helper::{Step, check};
 use sojourn_journey::limits;
@@ -81,14 +81,14 @@ fn rule_2_facts_and_variables_are_updated() {
                 "unmatched",
                 r#"same Books.Invoice.Status="Open" | unmatched Books.Invoice.updated"#,
             ),
-            // Newest wins by event time: an older one changes nothing.
+            // The newest value by event time wins, so an older value changes nothing.
             (
                 "3m",
                 r#"Books.Invoice.updated {"Status":"Paid"} at=-2m"#,
                 "unmatched",
                 "unmatched Books.Invoice.updated",
             ),
-            // Of equal event times the later position wins.
+            // If the event times are equal, the later arrival wins.
             (
                 "4m",
                 r#"Books.Invoice.updated {"Status":"Sent"} at=-2m"#,
@@ -129,7 +129,7 @@ fn rule_3_exit_rules_come_first_and_run_leaving_actions() {
             ("3m", "a.back", "ended", ""),
         ],
     );
-    // A rule without a signal: tried when a fact changed.
+    // An exit rule without `on` is evaluated when a fact changes.
     check(
         LOAN,
         &[
@@ -164,7 +164,8 @@ fn rule_4_the_first_transition_that_names_the_signal_and_holds_is_taken_once() {
         &[
             ENTER,
             ("1m", r#"x.y {"amount":11}"#, "recorded", "var amount=11"),
-            // A move is: leaving actions, values kept, transition actions, the new visit, entering actions.
+            // A move runs the `leave` actions, records kept values, runs the transition's actions,
+            // starts the new visit, and then runs the `enter` actions.
             (
                 "2m",
                 r#"a.up {"n":2}"#,
@@ -482,7 +483,7 @@ fn execution_state_has_a_size_limit() {
     );
 }
 
-/// A list in a list in a list …, as JSON.
+/// JSON lists nested `levels` deep.
 fn nested(levels: usize) -> String {
     "[".repeat(levels) + &"]".repeat(levels)
 }

@@ -1,4 +1,4 @@
-//! The simulation, the report, test files, `why`, and the small rules around them.
+//! Tests of the simulator, tallies, `why`, customer attributes, identifiers and signal validation.
 
 use crate::helper::{START, World, after, at, compile, key, signal};
 use sojourn_journey::customer::Customer;
@@ -193,7 +193,7 @@ stages:
     assert_eq!(found.deadlines[0].to.as_deref(), Some("end"));
     assert_eq!(found.deadlines[0].due, at("3d"));
     assert!(found.text.contains("5 ways out"), "{}", found.text);
-    // After its time a pattern waits for nothing in this visit.
+    // Once its `within` has expired, a pattern cannot fire in this visit.
     let later = why(&compile(journey), world.execution(), customer, at("25h"));
     assert!(later.ways[2].is_closed && !later.ways[1].is_closed);
     assert_eq!(

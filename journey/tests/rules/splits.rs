@@ -1,4 +1,4 @@
-//! Split stages: the draw, sticky groups, what is counted, and what the compiler refuses.
+//! Split stages: group assignment, sticky groups, counting and compile errors.
 
 use crate::helper::{at, compile, problems, signal};
 use sojourn_journey::changes::changes;
@@ -41,7 +41,8 @@ fn key(value: &str) -> Identifier {
     Identifier::new("crm_id", value).expect("an identifier")
 }
 
-/// Starts a run. Returns the stage that the customer rests in, and whether the run counts in the experiment.
+/// Starts a run. Returns the stage in which the customer ends up, and whether the run counts in the
+/// experiment.
 fn start(text: &str, customer: &mut Customer, history: bool) -> (String, bool) {
     let entry = signal("a.start", "1", at("0s"));
     let moment = Moment {

@@ -1,4 +1,5 @@
-//! Places, notes and reasons keep the text that released versions store.
+//! The string formats of places, internal notes and reasons must match what released versions have
+//! stored.
 
 use crate::helper::World;
 use crate::time::stage;

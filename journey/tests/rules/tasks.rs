@@ -1,4 +1,4 @@
-//! The outcomes and notes of tasks, and tasks that the customer leaves behind.
+//! Task outcomes and notes, and tasks that are still open when the customer leaves the stage.
 
 use crate::helper::{World, at, compile, key, problems};
 use sojourn_journey::decide::{CommandKind, Moment};

@@ -1,4 +1,4 @@
-//! Test files: what they expect, how they read values, and which execution a step judges.
+//! Test files: what they expect, how they read values, and which execution a step checks.
 
 use crate::helper::compile;
 use crate::simulation::TWO;
@@ -107,7 +107,7 @@ fn a_test_file_expects_facts_kept_values_the_goal_and_incidents() {
             &["{ signal: x.y, expect: { facts: { Depot.Goods.weight: 5 } } }"],
             &["facts.Depot.Goods.weight: expected `5`, found `nothing`"],
         ),
-        // A step that expects nothing expects no incident.
+        // An incident fails a step even if the step has no `expect`.
         (
             &[weighed, "signal: a.again"],
             &["unexpected incident: stage/packed/transition/0/do/0: action not owed: "],

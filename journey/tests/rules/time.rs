@@ -328,7 +328,8 @@ fn the_journey_deadline_ends_or_moves() {
         &[
             ("0s", "a.start", "started one", "start one 1 | arm deadline/0 90d"),
             ("1d", "a.up", "moved one -> two", "*"),
-            // It runs from the start of the execution, whatever the visit.
+            // The journey's deadline counts from the start of the execution, regardless of later
+            // moves.
             ("90d", "wait", "", "fire deadline/0 | do deadline/0/escalate/0 | expired two -"),
         ],
     );
@@ -466,7 +467,7 @@ fn an_absence_is_settled_once_whatever_becomes_of_its_time() {
             ("30d", "wait", "", ""),
         ],
     );
-    // It came before the time was known.
+    // The signal cancels the absence even if it arrives before the due time is known.
     check(
         &journey,
         &[
@@ -482,7 +483,7 @@ fn an_absence_is_settled_once_whatever_becomes_of_its_time() {
             ("30d", "wait", "", ""),
         ],
     );
-    // It did not come, and the time changed.
+    // If the signal never arrives, the timer follows changes to the due time.
     check(
         &journey,
         &[
@@ -513,7 +514,7 @@ fn an_absence_is_settled_once_whatever_becomes_of_its_time() {
 fn the_goal_goes_by_when_things_occurred() {
     let journey = stage("    transitions: [{ to: two, on: a.up }, { to: end, on: a.end }]")
         .replace("stages:", "goal: { stage: two, within: 1h }\nstages:");
-    // (when the start is reported and occurred, when the signal is reported and occurred, in time)
+    // (entry signal, signal that reaches the goal, expected event). `at=` backdates a signal.
     for (start, up, goal) in [
         ("a.start at=-30d", "a.up", "goal late"),
         ("a.start at=-30d", "a.up at=-32d", "goal in time"),

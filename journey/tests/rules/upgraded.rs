@@ -1,4 +1,5 @@
-//! Adopting the corrected rules starts nothing and loses nothing. The upgrade is finished a day after the clock starts.
+//! Switching from `Rules::Earlier` to `Rules::Current` in an upgrade starts no journeys and loses
+//! no state. The upgrade finishes a day after the clock starts.
 
 use crate::helper::{at, key, map, signal};
 use sojourn_journey::activity::Collector;

@@ -11,7 +11,8 @@ fn journey(stage: &str) -> String {
     )
 }
 
-/// Checks that each stage gets the warning with these words on 5 January 2026, or none if there are no words.
+/// Checks that, on 5 January 2026, each stage gets a warning that contains the given text, or no
+/// warning if that text is empty.
 fn check(table: &[(&str, &str)]) {
     let known = Known {
         now: Some(at("0s")),

@@ -50,7 +50,6 @@ impl Part {
         one == other && one.is_some_and(|f| !f.value.is_empty())
     }
 
-    /// Describes all fields.
     pub(super) fn all(&self) -> String {
         let texts = self.fields.iter().map(|f| f.text.as_str());
         let texts: Vec<&str> = texts.filter(|t| !t.is_empty()).collect();
@@ -66,7 +65,7 @@ impl Part {
     }
 }
 
-/// The parts of a journey as a whole, kind by kind.
+/// The journey-level parts to compare, with one list per kind (deadlines, entry rules and so on).
 pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
     let name = |n: usize| journey.stages.get(n).map_or("", |s| &s.name);
     let goal = journey.goal.iter().map(|goal| {
@@ -134,7 +133,7 @@ pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
     ]
 }
 
-/// The parts of a stage, kind by kind.
+/// A stage's parts to compare, with one list per kind (transitions, deadlines and so on).
 pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
     let place = crate::place::Part::Whole.of(&*stage.name).to_string();
     let own = |title: &str, text: Option<String>| {
@@ -241,7 +240,8 @@ pub(super) fn group_ways<'a>(journey: &'a Compiled, stage: &Stage) -> Vec<(&'a s
             text: String::new(),
         };
         let holdout = if group.holdout { "the holdout" } else { "" };
-        // Parts are paired by their first two fields, and only the name makes two groups the same.
+        // `pairs` matches parts on their first or second field. The second is left empty, so that
+        // groups are matched only by name.
         let fields = vec![
             name,
             plain(String::new()),
@@ -366,7 +366,7 @@ fn actions(when: &str, actions: &[Action]) -> Vec<Part> {
     parts.collect()
 }
 
-/// A list of actions in one field.
+/// Combines a list of actions into one comparable field.
 pub(super) fn does(actions: &[Action]) -> Field {
     let mut value = String::new();
     let texts = actions.iter().map(|action| {
@@ -438,7 +438,7 @@ fn asks(word: &str, expression: Option<&Expression>) -> Field {
     )
 }
 
-/// A field that is empty if `text` is.
+/// A field with `lead` followed by `text`, or an empty field if `text` is empty.
 fn stated(lead: &str, text: String) -> Field {
     if text.is_empty() {
         return plain(text);

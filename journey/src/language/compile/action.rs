@@ -15,7 +15,8 @@ use crate::value::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Builder<'_> {
-    /// Compiles a list of actions; `place` is the place of the list in the compiled journey.
+    /// Compiles a list of actions. `place` identifies the list within the journey, as in
+    /// `stage/offer/enter`.
     pub(super) fn actions(
         &mut self,
         place: Place<'_>,
@@ -57,7 +58,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Adds a webhook's `operation` to its body, where the other kinds of action have it.
+    /// Moves a webhook's `operation` into its body, which is where the other kinds of action store
+    /// it.
     fn with_operation(&mut self, to: &str, body: Body, node: &Node, at: &Location) -> Option<Body> {
         self.features.insert(Feature::Operations);
         let known = self.known;
@@ -103,7 +105,8 @@ impl Builder<'_> {
                 seen
             }
             NodeKind::Null => BTreeMap::new(),
-            // `log: "a text"`: the whole body is one value
+            // Only a webhook must be a map. Other actions can be a single value, as in
+            // `log: "hello"`.
             _ if kind.has_body_key() => {
                 self.problems.error_with_help(
                     &action.body.place,
@@ -199,7 +202,7 @@ impl Builder<'_> {
         })
     }
 
-    /// A webhook sends the value of `body` to an endpoint.
+    /// Compiles a webhook, which sends the value of `body` to an endpoint.
     fn webhook(
         &mut self,
         place: String,
@@ -259,7 +262,8 @@ impl Builder<'_> {
         })
     }
 
-    /// The name under which the result becomes a fact; `true` takes the endpoint's or the kind's.
+    /// Reads `await`, which gives the name in `action.<name>.status`. With `await: true`, the name
+    /// is the action's kind. The outer `None` means that the value is invalid.
     fn awaited(&mut self, kind: ActionKind, node: &Node, at: &Location) -> Option<Option<String>> {
         match &node.kind {
             NodeKind::Bool(false) | NodeKind::Null => Some(None),

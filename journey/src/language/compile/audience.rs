@@ -1,4 +1,5 @@
-//! Compiles `joins` and `leaves` to the types of their notices, and checks that the audiences exist.
+//! Compiles `joins` and `leaves` to the internal signal types that announce membership changes, and
+//! checks that the audiences exist.
 
 use super::Builder;
 use crate::audience;
@@ -53,7 +54,6 @@ impl Builder<'_> {
         }
     }
 
-    /// Notes that the journey uses an audience.
     pub(super) fn audience(&mut self, name: &str, place: &Location) {
         self.features.insert(Feature::Audiences);
         self.texts.audiences.insert(name.to_owned());

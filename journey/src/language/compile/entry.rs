@@ -14,7 +14,7 @@ use jiff::tz::TimeZone;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// What the earlier entry rules of a journey have used.
+/// The cap counters and date schedules of the entry rules compiled so far.
 #[derive(Default)]
 struct Earlier {
     counters: BTreeMap<String, u32>,
@@ -90,7 +90,8 @@ impl Builder<'_> {
         })
     }
 
-    /// Reports a missing trigger or `per_day`, unless a key that could not be read may have been meant as one.
+    /// Reports a missing trigger or `per_day`. Stays silent if one of the rule's keys already has a
+    /// problem, because that key may be a misspelling of the missing one.
     fn require_keys(&mut self, rule: &definition::Entry) {
         if self.problems.reported_below(&rule.place.path) {
             return;

@@ -54,7 +54,9 @@ impl Builder<'_> {
     }
 }
 
-/// Makes customer records keep the times of the signals that restart `idle` triggers, for executions that miss them.
+/// Makes customer records track the times of the signal types in `idle` triggers. A signal then
+/// counts as activity even if it never reaches the execution, for example because its queue is
+/// full.
 pub(super) fn remember_activity(compiled: &mut Compiled) {
     let ways = compiled.stages.iter().flat_map(|stage| &stage.transitions);
     for (kinds, _) in ways.filter_map(|way| way.idle()) {

@@ -44,7 +44,8 @@ impl Builder<'_> {
             ..MessageOptions::default()
         };
         self.message_topic(kind, entries, &mut options);
-        // An earlier release refuses these keys on a webhook, and would silently ignore the new ones elsewhere.
+        // Earlier releases reject `required` and `only_in_stage` on a webhook, and silently ignore
+        // `internal` and `only_in_stage` on other actions, so these uses need the feature.
         let on_webhook = kind.has_body_key()
             && ["required", "only_in_stage"]
                 .iter()

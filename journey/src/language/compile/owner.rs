@@ -9,7 +9,7 @@ use crate::feature::Feature;
 use crate::template::Template;
 
 impl Builder<'_> {
-    /// Compiles `owner`, which is an expression, a fixed address, or a text with expressions in it.
+    /// Compiles `owner`, which is an expression, a fixed address, or a template.
     pub(super) fn owner(&mut self, written: &Prose) -> Option<Template> {
         self.features.insert(Feature::Owners);
         let text = written.text.trim();

@@ -55,7 +55,8 @@ impl Builder<'_> {
         })
     }
 
-    /// Rejects `signal` and `now` in a reminder's date or zone, because these are recomputed whenever something changes.
+    /// Rejects `signal` and `now` in a reminder's date or zone, because the reminder is rescheduled
+    /// later, when both would have different values.
     fn refuse_passing_values(&mut self, written: &Condition, expression: Option<&Expression>) {
         for name in ["signal", "now"] {
             if expression.is_some_and(|expression| expression.uses(name)) {

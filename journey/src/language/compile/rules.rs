@@ -52,7 +52,7 @@ impl Builder<'_> {
         }))
     }
 
-    /// The deadlines of a stage, or of the journey for `None`.
+    /// Compiles the deadlines of `stage`, or of the whole journey if `stage` is `None`.
     pub(super) fn deadlines(
         &mut self,
         stage: Option<&str>,

@@ -8,7 +8,6 @@ use crate::split::Metric;
 use crate::time::Span;
 use std::collections::BTreeSet;
 
-/// The most metrics that a split may have.
 const MAX_METRICS: usize = 8;
 /// The longest title, in characters.
 const MAX_TITLE: usize = 80;

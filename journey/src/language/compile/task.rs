@@ -39,7 +39,8 @@ impl Builder<'_> {
             NodeKind::List(list) if (1..=MAX_LISTED).contains(&list.len()) => {
                 list.iter().map(text).collect()
             }
-            // A list from data, as in "{{ vars.choices | json }}".
+            // The list is computed at run time, as in "{{ vars.choices | json }}", so it cannot be
+            // checked here.
             NodeKind::Text(text) if text.contains("{{") && text.contains("json") => return,
             _ => None,
         };

@@ -19,12 +19,14 @@ pub(super) struct Texts {
     pub(super) audiences: BTreeSet<String>,
     pub(super) results: BTreeSet<String>,
     pub(super) uses: crate::lint::seen::Uses,
-    /// Whether an expression outside a message reads the owner, who may change with the customer.
+    /// Whether an expression outside a template reads `execution.owner`. The owner may depend on
+    /// the customer's attributes, so a change to them must re-evaluate the expression.
     pub(super) tests_owner: bool,
     pub(super) has_literal_tags: bool,
     /// Whether the action being compiled is an email.
     pub(super) in_email: bool,
-    /// Whether the action being compiled goes to another program, which may have tags of its own.
+    /// Whether the action being compiled goes to an endpoint or worker, which may process `{% … %}`
+    /// tags itself.
     pub(super) has_receiver: bool,
     count: usize,
     bytes: usize,
@@ -35,7 +37,7 @@ pub(super) fn is_outline_field(path: &FactPath) -> bool {
 }
 
 impl Builder<'_> {
-    /// The settings that all of the journey's expressions and texts share.
+    /// The settings that all of the journey's expressions and templates share.
     pub(super) fn base(&mut self, definition: &definition::Journey) -> Base {
         let mut base = Base::default().in_workspace(&self.known.time_zone, &self.known.locale);
         base.zone = self.zone.clone().unwrap_or(TimeZone::UTC);
@@ -134,7 +136,8 @@ impl Builder<'_> {
                 }
                 if let Some((message, help)) = template.relay_tag() {
                     self.problems.warning(&prose.place, message, help);
-                    // Level 9 accepts the tag everywhere else.
+                    // Nodes at feature level 9 accept a relay's merge tag except in emails and
+                    // Liquid templates, so only those need the feature.
                     if syntax == Syntax::Liquid && (self.texts.in_email || template.needs_liquid())
                     {
                         self.features.insert(Feature::RelayTags);
@@ -158,7 +161,8 @@ impl Builder<'_> {
         }
     }
 
-    /// Parses a text. If it is for another program and none of its tags is Liquid's, they are left for that program.
+    /// Parses a template. If the action goes to an endpoint or worker and none of its `{% … %}`
+    /// tags looks like Liquid, the tags are sent unchanged for the receiver to process.
     fn parse_text(&mut self, prose: &Prose) -> Result<Template, Refused> {
         let refused = match Template::read(&prose.text, self.known.syntax, &[]) {
             Err(refused) if self.texts.has_receiver => refused,
@@ -174,7 +178,8 @@ impl Builder<'_> {
         Ok(template)
     }
 
-    /// Finds a text's mistake in the document. If YAML has folded or unescaped its line, the message names the line instead.
+    /// Maps an error in a template to its position in the journey file. If YAML folding or escapes
+    /// make that impossible, the message gives the line number within the template instead.
     fn locate(&self, prose: &Prose, refused: &Refused) -> (Location, String) {
         let mut place = prose.place.clone();
         let mut message = format!("the text {}", refused.message);

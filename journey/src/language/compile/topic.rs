@@ -1,4 +1,4 @@
-//! The key `topic` of journeys and messages.
+//! Compiles the `topic` key of journeys and messages.
 
 use super::Builder;
 use crate::action_kind::{ActionKind, Destination};

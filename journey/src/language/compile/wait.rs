@@ -94,7 +94,8 @@ impl Builder<'_> {
         })
     }
 
-    /// The zone that is named, or else the journey's.
+    /// The time zone that `zone` names. If it is omitted or is an expression, falls back to the
+    /// journey's zone, and then to UTC.
     fn fixed_zone(&mut self, zone: Option<&Prose>) -> jiff::tz::TimeZone {
         self.read(zone.filter(|zone| !is_expression(zone)), reading::zone)
             .or_else(|| self.zone.clone())

@@ -38,7 +38,7 @@ pub(crate) struct Problems {
 }
 
 impl Problems {
-    /// Gives the next problem a code.
+    /// Attaches `code` to the next problem that is reported.
     pub(crate) fn coded(&mut self, code: Code) -> &mut Problems {
         self.next_code = Some(code);
         self
@@ -97,7 +97,7 @@ impl Problems {
         self.list.len() + self.left_out
     }
 
-    /// Whether a problem has been reported below a path.
+    /// Whether a problem has been reported for any key nested under `path`.
     pub(crate) fn reported_below(&self, path: &str) -> bool {
         self.list.iter().any(|problem| {
             problem
@@ -107,7 +107,6 @@ impl Problems {
         })
     }
 
-    /// Whether a problem has been reported at a path.
     pub(crate) fn reported_at(&self, path: &str) -> bool {
         self.list.iter().any(|problem| problem.path == path)
     }
@@ -230,7 +229,6 @@ impl<'n> Map<'n> {
         })
     }
 
-    /// The value of a key.
     pub(crate) fn field<T: Read>(&self, key: &'static str, problems: &mut Problems) -> Option<T> {
         match self.entries.iter().find(|(k, _)| k.name == key) {
             Some((_, node)) => T::read(node, &below(self.path, key), problems),

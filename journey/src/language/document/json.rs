@@ -3,7 +3,7 @@
 use super::{Node, NodeKind, read};
 use serde_json::{Value, to_string};
 
-/// The largest whole number that every reader of JSON keeps exactly (RFC 8259, section 6).
+/// The largest integer that all JSON parsers represent exactly (RFC 8259, section 6).
 const EXACT: u64 = (1 << 53) - 1;
 
 /// Converts a document, keeping its key order; `None` if it is invalid. Numbers that JSON would respell, such as `1.10`, or

@@ -8,7 +8,7 @@ use crate::problem::short;
 use crate::value::Value;
 use std::collections::BTreeMap;
 
-/// One action's use of an endpoint.
+/// An action that has been matched to an endpoint's operation, with its validated inputs.
 #[derive(Debug)]
 pub struct Call<'a> {
     pub(super) definition: &'a Definition,
@@ -151,7 +151,7 @@ impl Call<'_> {
         inputs.map(|(name, value)| (name.as_str(), value)).collect()
     }
 
-    /// The address that the call sends a message to, if it does.
+    /// The recipient's address, if the operation sends a message to a customer.
     pub fn recipient(&self) -> Option<String> {
         let input = self.operation?.recipient.as_ref()?;
         self.inputs.get(input).map(Value::to_text)
@@ -160,7 +160,8 @@ impl Call<'_> {
 
 /// Identifies the record that an action changes at its endpoint. Actions on the same record are sent in order.
 ///
-/// An operation's `order_by` identifies it. Otherwise the keys `record` and `id` do, for the kinds that change records.
+/// The record is identified by the operation's `order_by`. Without that, `update`, `create`,
+/// `convert` and `tag` actions use their `record` and `id` keys.
 pub fn record_of(definition: Option<&Definition>, action: &Action) -> Option<Vec<String>> {
     if let Some(definition) = definition {
         let call = definition.call(action).ok()?;

@@ -188,7 +188,7 @@ pub(super) fn definition(source: &str) -> Result<Definition, String> {
     })
 }
 
-/// Whether any key is one that feature level 8 cannot parse, whatever its value.
+/// Whether the definition has a key that nodes at feature level 8 would reject, whatever its value.
 fn has_options(root: &Fields<'_>) -> bool {
     let has = |node: &Node, key: &str| {
         entries(node).is_ok_and(|all| all.iter().any(|(name, _)| *name == key))

@@ -20,14 +20,12 @@ pub struct Request {
     pub query: Vec<(String, String)>,
     /// Headers with lowercase names. A later one replaces an earlier one of the same name.
     pub headers: Vec<(String, String)>,
-    /// The body.
     pub payload: Payload,
 }
 
 /// The body of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Payload {
-    /// No body.
     Empty,
     Json(Vec<u8>),
     /// Form fields, not yet encoded.

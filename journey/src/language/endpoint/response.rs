@@ -12,7 +12,6 @@ pub(super) const RESPONSE_NAMES: [&str; 3] = ["status", "headers", "body"];
 /// An HTTP response.
 #[derive(Clone, Debug)]
 pub struct Response {
-    /// The status code.
     pub status: u16,
     /// A map of the headers, with lowercase names.
     pub headers: Value,
@@ -23,7 +22,7 @@ pub struct Response {
 /// The meaning of a response.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Verdict {
-    /// The call succeeded. The action's result follows, or the reason why it cannot be computed.
+    /// The call succeeded. Holds the action's result, or the reason why the `result` rule failed.
     Done(Result<Value, String>),
     /// The call failed and may succeed later. The text explains the failure.
     Retry(String),
@@ -100,7 +99,8 @@ impl Call<'_> {
         let retry = self.rule(|rules| &rules.retry).map(eval);
         match (response.status, retry) {
             _ if self.is_busy(response) => Verdict::Retry(why),
-            // The request was not processed, whatever the rule says.
+            // A 401 or 429 means that the request was not processed, so it is retried even if the
+            // `retry` rule is false.
             (401 | 429, _) | (_, Some(Ok(Value::Bool(true)))) => Verdict::Retry(why),
             (_, Some(Ok(Value::Bool(false)))) => Verdict::Failed(why),
             (408 | 500.., _) => Verdict::Retry(why),

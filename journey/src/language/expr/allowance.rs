@@ -1,6 +1,8 @@
-//! Limits the work of parsing one definition, whose short text can ask for gigabytes of compiled patterns.
+//! Limits the total work of parsing one definition, such as a journey or an audience. Without a
+//! limit, a short file could compile to gigabytes of regular expressions.
 //!
-//! The allowance belongs to the running call rather than to a parser, because a definition's expressions are read by many.
+//! The allowance is thread-local rather than owned by a parser, because a definition's expressions
+//! pass through many different parsers.
 
 use super::pattern::Pattern;
 use std::cell::RefCell;
@@ -9,7 +11,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 /// The memory limit for a definition's distinct patterns, in bytes.
 const PATTERN_BYTES: usize = 32 << 20;
-/// The bytes of expressions that may be parsed for one definition. An output in a text can be parsed more than once.
+/// The total bytes of expressions that may be parsed for one definition. A template's `{{ … }}` may
+/// be parsed more than once, and counts each time.
 const SOURCE_BYTES: usize = 256 << 10;
 
 #[derive(Default)]
@@ -58,7 +61,8 @@ fn with_spent<T>(change: impl FnOnce(&mut Spent) -> T) -> Option<T> {
     ))
 }
 
-/// Parses one definition. Definitions that are parsed within it share its allowance for patterns.
+/// Runs `parse` within the allowance for one definition. Nested calls share the outer call's
+/// allowance for regular expressions.
 ///
 /// # Errors
 /// The allowance ran out. The result is discarded, because a parser may have taken that for a syntax error.
@@ -76,12 +80,13 @@ pub fn limited<T>(parse: impl FnOnce() -> T) -> Result<T, String> {
     })
 }
 
-/// Parses a stored definition, which must keep working even if it predates these limits.
+/// Runs `parse` without an allowance. Use this for stored definitions, which must keep working even
+/// if they predate the limits.
 pub fn waived<T>(parse: impl FnOnce() -> T) -> T {
     Allowance::Waived.run(parse)
 }
 
-/// Gives work for another thread this thread's allowance.
+/// Wraps `work` so that it uses this thread's allowance when it runs on another thread.
 pub(crate) fn shared<T>(work: impl FnOnce() -> T + Send) -> impl FnOnce() -> T + Send {
     let allowance = Allowance::current();
     move || allowance.run(work)

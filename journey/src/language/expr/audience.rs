@@ -20,8 +20,9 @@ use std::sync::Arc;
 pub(super) const IN_AUDIENCE: &str = "in_audience";
 pub(super) const TOTALS: [&str; 2] = ["count", "sum"];
 
-/// Turns every argument of these functions into a string literal. Types and periods are not valid CEL, and the other
-/// arguments are expressions of their own, whose text identifies the measure.
+/// Quotes every argument of `in_audience`, `count` and `sum` before the source is parsed. Signal
+/// types and periods such as `90d` may not be valid CEL. The other arguments are parsed separately,
+/// and their source text is needed to identify the [`Measure`].
 pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
     let names = [IN_AUDIENCE, TOTALS[0], TOTALS[1]];
     if !names.iter().any(|name| source.contains(name)) {
@@ -103,7 +104,7 @@ pub(super) fn audience_name(call: &CallExpr) -> Result<String, String> {
     }
 }
 
-/// The measure for `happened` in an audience's condition.
+/// Compiles a call of `happened` in an audience's condition.
 pub(super) fn occurrence(call: Happened, options: &Options) -> Result<Measure, String> {
     let condition = call
         .condition
@@ -117,7 +118,7 @@ pub(super) fn occurrence(call: Happened, options: &Options) -> Result<Measure, S
     ))
 }
 
-/// The measure for a call of `count` or `sum`.
+/// Compiles a call of `count` or `sum`.
 pub(super) fn total(call: &CallExpr, options: &Options) -> Result<Measure, String> {
     let name = call.func_name.as_str();
     let of_signal = |source: &str| of_signal(name, source);
@@ -179,7 +180,8 @@ fn compared_with_now(node: &Node) -> Option<&Node> {
     }
 }
 
-/// A measure, and the fixed value that it is compared with.
+/// Splits a comparison such as `count(shop.order, 30d) > 2` into the call and its threshold, if the
+/// threshold does not change over time.
 fn compared_measure(node: &Node) -> Option<(&Measure, &Node)> {
     use Op::{Equal, Greater, GreaterOrEqual, Less, LessOrEqual, NotEqual};
     let Node::Binary(Equal | NotEqual | Less | LessOrEqual | Greater | GreaterOrEqual, sides) =
@@ -213,7 +215,8 @@ fn uses_now_simply(node: &Node) -> bool {
     }
 }
 
-/// An attribute that is compared with `now` as it is. Attributes hold times as text, so the comparison would always fail.
+/// Finds an attribute that is compared with `now` without `timestamp(…)`. Attributes store times as
+/// strings, so the comparison would always fail.
 fn bare_time(node: &Node) -> Option<&str> {
     match compared_with_now(node) {
         Some(Node::Path(path)) => Some(&path.text),
@@ -281,7 +284,8 @@ impl Expression {
         &self.found.measures
     }
 
-    /// Whether an audience's condition holds, given a way to read incomplete measures.
+    /// Evaluates an audience's condition. `reading` says what to assume about signals that are
+    /// missing from a `count` or `sum`.
     pub(crate) fn holds_with(
         &self,
         reading: Reading,
@@ -293,7 +297,8 @@ impl Expression {
         eval.condition(&self.node, "when")
     }
 
-    /// The times at which an audience's condition may change its result without an input.
+    /// The times at which an audience's condition may change without new data, for example when a
+    /// signal ages out of a `count`.
     pub(crate) fn turning_points(&self, base: &Base, scope: &Scope<'_>) -> Vec<Time> {
         let (memberships, mut times) = (&scope.customer.audiences, Vec::new());
         if self.measures().is_empty() && !self.uses("now") {

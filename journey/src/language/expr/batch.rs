@@ -106,8 +106,9 @@ impl Key {
 #[derive(Debug, Default)]
 struct Index {
     by_key: BTreeMap<Key, Vec<usize>>,
-    /// The elements without an indexable key. They are always evaluated, because their comparison may be unknown, an error, or
-    /// that of `1.0` with `1`.
+    /// The positions of the elements whose field is not an integer or a string. They are always
+    /// evaluated, because comparing them may give unknown or an error, or may succeed across types,
+    /// as in `1.0 == 1`.
     unkeyed: Vec<usize>,
 }
 
@@ -128,7 +129,8 @@ impl Index {
     }
 }
 
-/// A field of the element and a path, if the condition is false whenever the two differ.
+/// Finds an equality such as `row.id == item.id` that must hold for the condition to be true.
+/// Returns the loop variable's field and the path that it is compared with.
 fn required_equality(condition: &Node) -> Option<(&str, &Path)> {
     match condition {
         Node::And(operands) => operands.iter().find_map(required_equality),

@@ -30,7 +30,7 @@ pub enum DecodeError {
     TooLarge(String),
 }
 
-/// Stands in for the customer where there is none.
+/// A placeholder customer, for evaluating expressions outside a journey.
 pub(super) fn nobody() -> Customer {
     Customer::new(Identifier {
         name: String::new(),

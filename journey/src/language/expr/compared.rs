@@ -7,7 +7,7 @@ use crate::compiled::FactPath;
 use crate::value::Value;
 
 impl Expression {
-    /// The constants on the other side of `==`, `!=` and `in` from the name `path`.
+    /// The constants that `path` is compared with, using `==`, `!=` or `in`.
     pub(crate) fn compared_with(&self, path: &str) -> Vec<Value> {
         let mut found = Vec::new();
         collect(&self.node, path, &mut found);

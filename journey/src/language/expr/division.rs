@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 /// The names of the variables that never hold a whole number.
 pub(super) type Fractional<'a> = BTreeSet<&'a str>;
 
-/// The dividend and divisor of each division that may truncate, as a message can quote them.
+/// The dividend and divisor of each division that may truncate, formatted for a warning.
 pub(super) fn truncating(node: &Node, fractional: &Fractional<'_>) -> Vec<(String, String)> {
     let mut found = Vec::new();
     // Each node is paired with whether it is the argument of `int(…)`, which says that truncation is intended.

@@ -1,4 +1,5 @@
-//! Expressions inside Liquid texts, where they also read the text's variables and share its budget.
+//! Evaluates expressions inside Liquid templates, where they can read the template's variables and
+//! share its budget.
 
 use super::eval::Eval;
 use super::tree::{Node, Path};
@@ -7,10 +8,10 @@ use crate::compiled::FactPath;
 use crate::value::Value;
 use std::borrow::Cow;
 
-/// The members that Liquid computes for values without such a key.
+/// Liquid's built-in properties, as in `items.size`. A map key with the same name takes precedence.
 pub(crate) const COMPUTED_MEMBERS: [&str; 3] = ["size", "first", "last"];
 
-/// How names are resolved inside a text.
+/// Resolves names inside a Liquid template, where its variables shadow the journey's data.
 #[derive(Clone, Copy)]
 pub(super) struct Embedded<'a> {
     variables: &'a Bindings<'a>,
@@ -76,7 +77,7 @@ pub(crate) fn descend<'v>(
 }
 
 impl Expression {
-    /// The expression that reads a path, which has at least one segment.
+    /// Builds an expression that reads a path. `segments` must not be empty.
     pub(crate) fn of_path(segments: &[String]) -> Expression {
         let mut lowering = lower::Lowering::new();
         let node = lowering.named(segments.to_vec());
@@ -107,7 +108,8 @@ impl Expression {
         self.found.roots_alone.remove(name);
     }
 
-    /// Whether `+` puts a computed value after a text whose literal parts `is_wanted` accepts.
+    /// Whether the expression uses `+` to append data to a string whose literal parts `is_wanted`
+    /// accepts, as in `"https://a.org/?q=" + vars.query`.
     pub(crate) fn appends_value(&self, is_wanted: &dyn Fn(&str) -> bool) -> bool {
         self.node.appends_value(is_wanted)
     }
@@ -123,8 +125,9 @@ impl Expression {
         (result, (base.cost - eval.left) as usize)
     }
 
-    /// Evaluates with a text's variables, and deducts the cost from `budget`. An expression that fails only because an
-    /// input is null, as `customer.name.trim()` does, is unknown.
+    /// Evaluates with a Liquid template's variables, and deducts the cost from `budget`. An
+    /// expression that fails only because an input is null, as `customer.name.trim()` does, is
+    /// unknown.
     pub(crate) fn eval_embedded(
         &self,
         base: &Base,

@@ -92,7 +92,9 @@ impl Part {
     }
 }
 
-/// Adds two numbers. Amounts that cancel out, such as 0.3 - 0.1 - 0.2, give zero rather than a rounding error that could be a divisor.
+/// Adds two numbers, rounding the result to zero if they cancel out, as in 0.3 - 0.1 - 0.2.
+/// Otherwise, dividing by the leftover rounding error would give a huge number instead of no
+/// result.
 fn add(a: f64, b: f64) -> f64 {
     let sum = a + b;
     match sum.abs() < a.abs() * 1e-13 {

@@ -94,7 +94,7 @@ pub(super) fn find(name: &str) -> Option<(Function, usize, usize)> {
         .map(|f| (f.1, f.2, f.3))
 }
 
-/// The function whose name is nearest, if any is near.
+/// Suggests a function for a misspelt name.
 pub(super) fn nearest(name: &str) -> Option<&'static str> {
     let names = FUNCTIONS.iter().map(|f| f.0).chain([
         "matches",
@@ -351,7 +351,7 @@ fn time_part(time: Time, part: TimePart, zone: jiff::tz::TimeZone) -> Result<Val
     }))
 }
 
-/// CEL gives hours, minutes and seconds of a duration as its whole length in that unit.
+/// As in CEL, hours, minutes and seconds are totals: `getMinutes` of two hours is 120.
 fn duration_part(span: Span, part: TimePart) -> Option<Value> {
     Some(Value::Int(match part {
         TimePart::Hours => span.0 / 3_600_000_000,

@@ -111,7 +111,8 @@ pub(super) fn period(function: &str, text: &str) -> Result<Span, String> {
     })
 }
 
-/// Whether a condition can become true just because the period of a `happened` runs out.
+/// Whether a condition can become true through the passage of time alone, as
+/// `!happened(web.login, 30d)` does.
 pub(super) fn turns_true_with_time(node: &Node, negated: bool) -> bool {
     match node {
         Node::Happened(call) => negated && call.within.is_some(),
@@ -119,7 +120,8 @@ pub(super) fn turns_true_with_time(node: &Node, negated: bool) -> bool {
         Node::And(operands) | Node::Or(operands) => {
             operands.iter().any(|o| turns_true_with_time(o, negated))
         }
-        // Under any other operator, the result may count either way.
+        // Any other operator may invert the result, so assume that any period can make the
+        // condition true.
         other => has_period(other),
     }
 }

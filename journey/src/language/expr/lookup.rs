@@ -11,7 +11,7 @@ use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// What one evaluation knows about the journey.
+/// Supplies the `execution` fields that come from the journey's definition, during one evaluation.
 pub(super) struct Journey {
     outline: Option<Arc<Outline>>,
     /// The execution's owner. It is computed at most once, because it does not count towards the evaluation's cost.
@@ -35,7 +35,7 @@ impl Journey {
     }
 }
 
-/// The value at a path, or `None` where nothing has arrived.
+/// The value at a path, or `None` if it is not set.
 pub(super) fn path<'a>(
     scope: &Scope<'a>,
     journey: &Journey,

@@ -162,7 +162,7 @@ impl Lowering {
         Ok(Some(self.named(segments)))
     }
 
-    /// Builds the node for a path, and records the path in `found`.
+    /// Builds the node for a path, and records the path in `self.found`.
     pub(super) fn named(&mut self, mut segments: Vec<String>) -> Node {
         let root = Root::of(&segments[0]);
         let whole = FactPath(segments.clone());

@@ -12,14 +12,14 @@ const VALUE_CHARS: usize = 120;
 /// The most values that are listed for a condition that is not a simple comparison.
 const LISTED: usize = 4;
 
-/// The values behind one part of a condition. Each field is empty where it does not apply.
+/// The values that one part of a condition tested. Fields that do not apply are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Observed {
     /// The value that the part tests: `paid`.
     pub actual: String,
     /// The value or bound that a comparison requires: `Paid`, `at least 20`.
     pub expected: String,
-    /// A readable account, such as ``is `paid`, expected `Paid` ``.
+    /// A readable description, such as ``is `paid`, expected `Paid` ``.
     pub detail: String,
 }
 
@@ -105,7 +105,8 @@ impl Observer<'_> {
             self.value(subject).filter(|_| !has_failed),
             self.value(other),
         );
-        // Without quotes, the text "5" would look like the number that it is not equal to.
+        // Quote a string that is compared with another type. Otherwise `"5" == 5` would be
+        // explained as "is 5, expected 5".
         let is_text = |value: &Option<Value>| matches!(value, Some(Value::String(_)));
         let is_scalar =
             |value: &Option<Value>| !matches!(value, None | Some(Value::List(_) | Value::Map(_)));

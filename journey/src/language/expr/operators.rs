@@ -33,7 +33,7 @@ pub(super) fn order(left: &Value, right: &Value) -> Result<Ordering, Miss> {
     })
 }
 
-/// 2^63 as a number: every `i64` lies below it.
+/// 2^63, the smallest double that is greater than every `i64`.
 const BEYOND: f64 = 9_223_372_036_854_775_808.0;
 
 fn whole_and_other(a: i64, b: f64) -> Ordering {

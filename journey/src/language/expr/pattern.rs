@@ -16,11 +16,13 @@ const MAX_NESTING: u32 = 32;
 /// The levels of nesting that the translation may add.
 const ADDED_NESTING: u32 = 4;
 
-/// A compiled pattern. It uses the engine of the `regex` crate directly, because only that reports its memory.
+/// A compiled pattern. It uses the `regex` crate's underlying engine, because only the engine
+/// reports its memory usage.
 #[derive(Debug)]
 pub(super) struct Pattern {
     regex: Regex,
-    /// Whether releases that did not translate patterns would refuse this one.
+    /// Whether the pattern compiles only after translation from RE2, so that earlier releases would
+    /// reject it.
     pub needs_translation: bool,
 }
 

@@ -470,7 +470,7 @@ fn a_condition_is_shown_in_its_parts() {
             .unwrap()
             .any_part_is_enough()
     );
-    // As many parts as operands, however they are grouped.
+    // Each operand becomes one part, however the operands are grouped.
     for source in [
         "a && b && c && d && e",
         "(a && b) && (c && (d && e))",

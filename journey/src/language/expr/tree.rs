@@ -35,7 +35,8 @@ pub(super) enum Node {
 }
 
 impl Node {
-    /// Whether the result may be built from a path, rather than only chosen by it.
+    /// Whether the result may contain the value of a path that `is_wanted` accepts. A path that
+    /// only selects a branch, like `a` in `a ? b : c`, does not count.
     pub(super) fn may_return(&self, is_wanted: &dyn Fn(&str) -> bool) -> bool {
         let any = |nodes: &[Node]| nodes.iter().any(|node| node.may_return(is_wanted));
         match self {
@@ -50,7 +51,8 @@ impl Node {
         }
     }
 
-    /// Whether `+` puts a computed value after a text whose literal parts `is_wanted` accepts.
+    /// Whether the node uses `+` to append data to a string whose literal parts `is_wanted`
+    /// accepts, as in `"https://a.org/?q=" + vars.query`.
     pub(super) fn appends_value(&self, is_wanted: &dyn Fn(&str) -> bool) -> bool {
         let any = |nodes: &[Node]| nodes.iter().any(|node| node.appends_value(is_wanted));
         match self {

@@ -10,7 +10,8 @@ use std::collections::BTreeSet;
 
 /// The longest list that a macro may walk outside a [`Batch`](super::Batch).
 pub const MAX_LIST: usize = 1_000;
-/// In a batch, this many elements cost one step even if the macro stops before it reaches them.
+/// In a batch, a macro is charged one step up front for every this many elements, even if it then
+/// stops early.
 const ELEMENTS_PER_STEP: usize = 8;
 
 impl<'a> Eval<'a> {
@@ -20,7 +21,8 @@ impl<'a> Eval<'a> {
             None => elements(self.eval(&call.range)?)?,
         };
         if self.batch.is_some() {
-            // A list that exceeds the budget exhausts it, or the work of collecting its elements could be repeated for free.
+            // A failed charge deducts nothing, so use up the budget here. Otherwise every later
+            // expression in the batch could collect the same huge list for free.
             let cost = elements.len() / ELEMENTS_PER_STEP;
             self.charge(cost).inspect_err(|_| self.left = 0)?;
         } else if elements.len() > MAX_LIST {
@@ -105,7 +107,8 @@ struct Collected {
 }
 
 impl Collected {
-    /// Records a miss and continues, because a later element may decide the result. Fails at once if the budget has run out.
+    /// Records an unknown value or an error. Evaluation continues, because a later element may
+    /// still decide the result.
     fn miss(&mut self, miss: Miss) -> Result<(), Miss> {
         match miss {
             Miss::Unknown(paths) => self.named.extend(paths),

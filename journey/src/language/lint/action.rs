@@ -1,5 +1,6 @@
-//! Finds actions that cannot achieve their purpose. These are only warnings, because journeys were published with them
-//! before their kinds were implemented.
+//! Finds actions with missing or unknown keys. These are only warnings, because early releases
+//! accepted such actions before their kinds were implemented, and published journeys must still
+//! compile.
 
 use super::actions;
 use crate::action_kind::ActionKind;
@@ -35,7 +36,7 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     }
 }
 
-/// The key that an action lacks, and advice.
+/// A required key that the action lacks, with a hint on how to write it.
 fn lacks(action: &Action) -> Option<(&'static str, &'static str)> {
     let kind = action.kind;
     let has = |key: &str| matches!(&action.body, Body::Map(map) if map.contains_key(key));

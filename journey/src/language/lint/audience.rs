@@ -1,4 +1,5 @@
-//! Finds conditions that wait for a change of membership, which does not wake an execution.
+//! Finds conditions that wait for `in_audience` to change. Joining or leaving an audience does not
+//! re-evaluate them.
 
 use crate::compiled::{Compiled, Trigger};
 use crate::definition::{self, Problems};

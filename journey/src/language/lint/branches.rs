@@ -27,10 +27,12 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     }
 }
 
-/// A value of the customer without which none of a stage's branches can be taken.
+/// Finds a customer attribute that all of a stage's branches need, so that a customer without it
+/// would be stuck.
 fn needed_value(compiled: &Compiled, stage: &Stage) -> Option<String> {
     let branches = stage.transitions.iter().filter(|way| way.to.is_some());
-    // A single condition is a deliberate wait.
+    // A stage with a single condition waits for it on purpose, and a deadline with `move` gives
+    // every customer a way to leave.
     if branches.clone().count() < 2 || stage.deadlines.iter().any(|d| d.to.is_some()) {
         return None;
     }

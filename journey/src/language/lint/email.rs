@@ -1,4 +1,5 @@
-//! Finds emails whose reader is unclear or whose links are broken, and marketing emails from which the reader cannot unsubscribe.
+//! Finds emails that may be meant for staff but count as customer messages, emails with broken
+//! links, and marketing emails without an unsubscribe link.
 
 use super::actions;
 use crate::action_kind::Destination;

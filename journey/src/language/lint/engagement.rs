@@ -1,4 +1,5 @@
-//! Finds waits for an open or a click that any other email would also end.
+//! Finds rules that wait for an email open or click without saying which email, so that any email
+//! would trigger them.
 
 use crate::action_kind::Destination;
 use crate::compiled::{Compiled, Trigger};
@@ -51,7 +52,8 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
             } else if let Trigger::Absent { kind, after, .. } = &way.trigger
                 && after.iter().all(|first| first.starts_with("email."))
             {
-                // The filter also applies to `after`, and would shut out any other signal there.
+                // `where` also applies to the signal in `after`. Suggest it only if that is an
+                // email signal too, since other signals would not pass the filter.
                 check(
                     &written.place,
                     std::slice::from_ref(kind),

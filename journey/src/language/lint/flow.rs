@@ -151,7 +151,7 @@ fn loops(definition: &definition::Journey, compiled: &Compiled, problems: &mut P
     let ways: Vec<Vec<Quick>> = compiled.stages.iter().map(quick).collect();
     for (number, from) in ways.iter().enumerate() {
         for way in from {
-            // A loop is reported at its transitions.
+            // Skip a split's groups: the problem is reported on the loop's transitions.
             let Some(transition) = way.transition else {
                 continue;
             };

@@ -1,6 +1,6 @@
-//! Finds names that nothing provides. Facts can come from any signal, so this reports only names that can never arrive
-//! or that differ from a known name only in case. It visits every expression, so it also reports divisions that may
-//! drop a fraction.
+//! Finds names in expressions that can never have a value. Facts can come from any signal, so this
+//! reports only names that can never arrive or that differ from a known name only in case. It
+//! visits every expression, so it also reports divisions that may drop a fraction.
 
 use super::{actions, templates};
 use crate::compiled::{Compiled, FactPath, Trigger};
@@ -63,7 +63,7 @@ struct Names<'a> {
     in_round: bool,
 }
 
-/// The fields of the built-in names that have a fixed list.
+/// The valid fields of `signal` and `execution`.
 const FIELDS: [(&str, &[&str]); 2] = [
     ("signal", &["id", "type", "source", "time", "data"]),
     (

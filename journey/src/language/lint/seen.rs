@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 /// The most attributes that are reported for one audience or template.
 const MAX_UNSET: usize = 20;
 
-/// The names that a journey expects from outside, with their places in its text.
+/// The signal types and fields that a journey expects to receive, with their source locations.
 #[derive(Debug, Default)]
 pub(crate) struct Uses {
     pub(crate) types: Vec<(String, Location)>,
@@ -178,7 +178,7 @@ impl<'a> Lint<'a> {
         }
     }
 
-    /// The signal types of the rule that a place is in.
+    /// The signal types of the rule that contains this source location.
     fn types_of_rule(&self, place: &Location) -> BTreeSet<&'a str> {
         let in_same_rule = |(_, at): &&(String, Location)| {
             let rule = at.path.rsplit_once('.').map(|(rule, _key)| rule);
@@ -264,7 +264,8 @@ impl<'a> Lint<'a> {
     }
 }
 
-/// Splits a fact into the object that signals of this type describe, and its field.
+/// Splits a fact's path into object and field, if signals of type `kind` can set it. For
+/// `Books.Invoice.updated`, `Books.Invoice.Status` gives `Books.Invoice` and `Status`.
 fn below<'p>(path: &'p FactPath, kind: &str) -> Option<(String, &'p [String])> {
     let (object, _) = kind.rsplit_once('.')?;
     let mut segments = path.0.as_slice();

@@ -132,7 +132,7 @@ impl Signals<'_> {
             let free = other.when.is_none() && other.where_.is_none();
             free && matches!(&other.trigger, Trigger::Any(all) if kinds.iter().all(|k| all.contains(k)))
         };
-        // The signal itself may bring the fact.
+        // A fact that the triggering signal can set itself does not count as arriving later.
         let brings = |kind: &String, path: &FactPath| {
             let mut object: Vec<&str> = kind.split('.').collect();
             object.pop();
@@ -199,7 +199,8 @@ impl Signals<'_> {
         }
     }
 
-    /// Reports an expression that always or sometimes needs a signal.
+    /// Reports a use of `signal` where none may be available: the error `never` if the expression
+    /// `surely` fails without it, and otherwise the warning `perhaps`.
     fn asks(
         &mut self,
         expression: &Expression,

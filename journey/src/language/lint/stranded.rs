@@ -1,4 +1,5 @@
-//! Finds waits for inactivity that one signal defeats for good, so that the customer never leaves the stage.
+//! Finds inactivity waits that a single signal cancels permanently, leaving the customer stuck in
+//! the stage.
 
 use crate::compiled::{Compiled, Stage, Transition, Trigger};
 use crate::definition::{self, Problems};
@@ -38,7 +39,8 @@ pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, proble
     }
 }
 
-/// The signal types in the condition of a timed transition, if that condition waits for a period to run out.
+/// The signal types that a timed transition tests with a condition such as
+/// `!happened(web.login, 30d)`, which becomes true as time passes.
 fn expiring(way: &Transition) -> impl Iterator<Item = &String> {
     let when = way.when.iter().filter(move |_| way.trigger.is_timed());
     when.filter(|when| when.turns_true_with_time())

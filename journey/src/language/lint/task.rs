@@ -11,7 +11,8 @@ use std::collections::BTreeMap;
 
 pub(super) fn lint(definition: &definition::Journey, compiled: &Compiled, problems: &mut Problems) {
     shared_names(definition, compiled, problems);
-    // `None` if some action of that name can have any result.
+    // The possible outcomes for each `await` name; `None` if an action with that name can have any
+    // result.
     let mut results: BTreeMap<&str, Option<Vec<&Value>>> = BTreeMap::new();
     for action in compiled.actions() {
         let Some(name) = &action.awaited else {
@@ -78,7 +79,7 @@ fn shared_names(definition: &definition::Journey, compiled: &Compiled, problems:
     }
 }
 
-/// The outcomes of a task, if they are all written out.
+/// A task's `outcomes`, if they are all literals.
 fn outcomes(action: &Action) -> Option<Vec<&Value>> {
     let (true, Body::Map(keys)) = (action.kind.goes_to(Destination::Person), &action.body) else {
         return None;

@@ -3,7 +3,7 @@
 use crate::compile::{Journey, Known};
 use crate::problem::Severity;
 
-/// What is reported for a journey whose stages are given; warnings of actions that are not connected are left out.
+/// The problems reported for a journey, given its source after the `journey:` line.
 fn reported(stages: &str) -> Vec<String> {
     let text = format!("journey: j\n{stages}");
     let problems = match Journey::compile(&text, &Known::default()) {
@@ -64,7 +64,8 @@ fn where_executions_come_and_stay() {
             &["3:stages[0].stage the stage `x` is a dead end"],
         ),
         (with("deadline: { after: 3d }\nstages: [{ stage: x }]"), &[]),
-        // An exit rule may never hold, and the deadline that led here is past.
+        // These are still dead ends: an exit rule may never match, and a deadline that led into the
+        // stage cannot fire again.
         (
             with("exit: [{ on: c.d }]\nstages: [{ stage: x }]"),
             &["4:stages[0].stage the stage `x` is a dead end: only an exit rule"],
@@ -304,7 +305,7 @@ fn reading_an_unavailable_signal_is_reported() {
             way("when: A.B.c == 1 && !(signal.data.x > 2)"),
             &["error 6:stages[0].transitions[0].when no signal triggers"],
         ),
-        // The condition can still be true.
+        // With `||`, the condition can be true without a signal, so this is only a warning.
         (
             way("when: A.B.c == 1 || signal.data.x == 1"),
             &[
@@ -398,7 +399,8 @@ fn a_condition_beside_on_is_of_the_moment() {
             &[LOST],
         ),
         ("{ to: y, on: [c.d, A.B.e], when: A.B.c == 1 }", &[LOST]),
-        // The signal brings the fact, or another transition takes it.
+        // There is no warning if the signal itself sets the fact, or another transition handles the
+        // signal.
         ("{ to: y, on: A.B.e, when: A.B.c == 1 }", &[]),
         (
             "{ to: y, on: c.d, when: A.B.c == 1 }, { to: x, on: c.d }",

@@ -1,5 +1,6 @@
-//! The budget that all steps of rendering one message share. A step that can multiply its input pays as it goes, or in
-//! advance. Nothing is refunded, so the budget limits time as well as memory.
+//! A byte budget shared by all steps of rendering one message. A step whose output can be much
+//! larger than its input is charged before or while it runs. Freed memory is not refunded, so the
+//! budget limits time as well as memory.
 
 use std::cell::Cell;
 use std::rc::Rc;
@@ -42,7 +43,7 @@ impl Budget {
         self.spend(bytes.saturating_mul(OUTPUT_COPIES))
     }
 
-    /// Checks that there is room for memory that may be needed briefly.
+    /// Checks that the budget covers a temporary allocation, without charging for it.
     pub(super) fn require(&self, bytes: usize) -> Result<(), OverBudget> {
         let left = self.0.get();
         self.spend(bytes).map(|()| self.0.set(left))

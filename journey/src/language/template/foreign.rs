@@ -31,7 +31,7 @@ const PATTERNS: [&str; 11] = [
 static MERGE_TAG: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(&PATTERNS.join("|")).expect("the patterns are valid"));
 
-/// The starts of the merge tags that an SMTP relay replaces.
+/// The prefixes of the merge tags that SMTP relays fill in.
 const RELAY_TAGS: [&str; 6] = [
     // Mailgun
     "%recipient",
@@ -55,12 +55,12 @@ fn first(text: &str, for_relay: bool) -> Option<Match<'_>> {
     })
 }
 
-/// The first tag in an author's text that a relay replaces.
+/// The first merge tag in `text` that an SMTP relay fills in.
 pub(super) fn relay_tag(text: &str) -> Option<&str> {
     first(text, true).map(|found| found.as_str())
 }
 
-/// Whether a relay supplies the start of a URL.
+/// Whether a URL starts with a merge tag that an SMTP relay fills in, such as `%unsubscribe_url%`.
 pub(crate) fn starts_with_relay_tag(url: &str) -> bool {
     first(url, true).is_some_and(|found| found.start() == 0)
 }
@@ -74,7 +74,8 @@ pub(crate) fn is_altered_relay_tag(url: &str) -> bool {
     starts_with_relay_tag(&decoded) || starts_with_relay_tag(&format!("<{url}>"))
 }
 
-/// The offset of the first merge tag in an author's text that no relay replaces, and what to write instead.
+/// Finds the first merge tag that no SMTP relay would fill in. Returns its offset and an error
+/// message that suggests a replacement.
 pub(super) fn find(text: &str) -> Option<(usize, String)> {
     let found = first(text, false)?;
     let message = format!(

@@ -1,5 +1,5 @@
-//! A small HTML tokenizer: enough to find the text, tags and attributes of an email. It accepts any input, and the tokens'
-//! sources add up to that input.
+//! A small HTML tokenizer: enough to find the text, tags and attributes of an email. It accepts any
+//! input, and concatenating the tokens reproduces that input.
 
 use std::ops::Range;
 
@@ -9,9 +9,8 @@ const RAW_TEXT: [&str; 4] = ["script", "style", "title", "textarea"];
 /// A piece of an HTML document.
 #[derive(Debug)]
 pub enum Token<'a> {
-    /// Text, with its character references.
+    /// Text between tags. Character references such as `&amp;` are not decoded.
     Text(&'a str),
-    /// A start or end tag.
     Tag(Tag<'a>),
     /// The content of a `script`, `style`, `title` or `textarea` element.
     RawText(&'a str),
@@ -37,9 +36,9 @@ pub struct Tag<'a> {
 pub struct Attribute<'a> {
     /// The name in lower case.
     pub name: String,
-    /// The value without its quotes, with its character references.
+    /// The value without its quotes. Character references are not decoded.
     pub value: &'a str,
-    /// Where name and value are in the tag's source.
+    /// The byte range of the whole attribute in the tag's source.
     span: Range<usize>,
 }
 
@@ -54,7 +53,6 @@ impl<'a> Token<'a> {
 }
 
 impl<'a> Tag<'a> {
-    /// The value of an attribute.
     pub fn attribute(&self, name: &str) -> Option<&'a str> {
         let found = self.attributes.iter().find(|a| a.name == name);
         found.map(|attribute| attribute.value)

@@ -7,7 +7,8 @@ use crate::problem::short;
 use std::collections::BTreeSet;
 
 impl Template {
-    /// The expressions that add a value to a URL. `html` has the markers of `written`, which is [`Template::written`].
+    /// Warns about each expression that appends a value to a URL with `+`. `written` is the result
+    /// of [`Template::written`], and `html` is its text, or HTML generated from that text.
     pub fn joined_links(&self, written: &Marked, html: &str) -> Vec<BrokenLink> {
         let starts = html::tokens(html).filter_map(|token| {
             let Token::Tag(tag) = token else { return None };

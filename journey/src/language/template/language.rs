@@ -43,7 +43,8 @@ impl Base {
         self
     }
 
-    /// Makes formats follow the language of the text. Readers of that language keep their region.
+    /// Formats dates and numbers in the language that the template is written in. Readers of that
+    /// language keep their regional variant, such as `de-CH` for a `de` template.
     pub fn written_in(mut self, language: &str) -> Base {
         self.formats.text_language = normalize(language);
         self

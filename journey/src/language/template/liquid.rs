@@ -1,7 +1,9 @@
-//! Liquid's tags and filters over the journey's values. `docs/liquid.md` describes the language.
+//! A Liquid interpreter that works on a journey's values. `docs/reference/liquid.md` describes the
+//! language.
 //!
-//! `lex` cuts a text into tokens, `parse` builds the `tree`, with `operand` and `condition` for the content of tags, and
-//! `render` runs it. The result keeps the author's text apart from values, so that each value is escaped for its context.
+//! `lex` splits a template into tokens, `parse` builds the `tree` (using `operand` and `condition`
+//! for the content of tags), and `render` runs it. The result keeps literal text apart from
+//! inserted values, so that each value can be escaped for its context.
 
 mod condition;
 mod evaluate;
@@ -23,20 +25,20 @@ pub(super) use parse::{parse, relay_tag, resembles_tag_name, starts_with_tag_nam
 pub(super) use tree::Program;
 pub(super) use values::footprint;
 
-/// The maximum number of loop iterations in one text, and of numbers in a range.
+/// The maximum number of loop iterations in one template, and of numbers in a range.
 const MAX_ITERATIONS: usize = 10_000;
 /// The maximum nesting of tags.
 const MAX_NESTING: usize = 32;
 /// The maximum nesting of brackets within a tag.
 const MAX_BRACKETS: usize = 16;
-/// The maximum number of tags and outputs in one text.
+/// The maximum number of tags and outputs in one template.
 const MAX_TAGS: usize = 5_000;
-/// The work that rendering one text may take, in steps. See [`values::weight`].
+/// The work that rendering one template may take, in steps. See [`values::weight`].
 const MAX_STEPS: u64 = 1_000_000;
 /// The number of bytes that count as one step when they are read or copied.
 pub(super) const BYTES_PER_STEP: usize = 32;
 /// A filter may briefly need this many times the size of its input, before its result is checked.
 const FILTER_GROWTH: usize = 16;
 
-/// A mistake in a text: its byte offset, and a message that follows "the text".
+/// A syntax error: its byte offset, and a message that completes the sentence "the text …".
 pub(super) type Mistake = (usize, String);

@@ -1,5 +1,6 @@
-//! A text whose values are kept apart until their context is known. Each value is then escaped for plain text, HTML, an
-//! attribute or a URL, so it can never become markup.
+//! A rendered template whose inserted values are stored separately until their context is known.
+//! Each value is then escaped for plain text, HTML, an attribute or a URL, so it can never become
+//! markup.
 
 use super::html::{self, Attribute, Tag, Token};
 use super::liquid::Fragment;
@@ -18,13 +19,12 @@ pub const CLOSE: char = '\u{FDD1}';
 const LINK_ATTRIBUTES: [&str; 6] = ["href", "xlink:href", "action", "formaction", "cite", "data"];
 /// Attributes that hold the URL of an image.
 const IMAGE_ATTRIBUTES: [&str; 3] = ["src", "background", "poster"];
-/// Filling in a value reads the URL before it about this many times.
+/// Encoding a value scans the preceding part of its URL about this many times.
 const URL_READS: usize = 4;
 
-/// The author's text with a marker in place of each value.
+/// A rendered template with a numbered marker in place of each inserted value.
 #[derive(Clone, Debug, Default)]
 pub struct Marked {
-    /// The text with its markers.
     pub text: String,
     /// The paths that are not set and have no fallback.
     pub missing: Vec<String>,
@@ -41,7 +41,7 @@ pub struct Marked {
 #[derive(Clone, Debug, Default)]
 pub struct Filled {
     pub html: String,
-    /// What had to be left out, and why.
+    /// Explains each value or attribute that was removed as unsafe.
     pub warnings: Vec<String>,
 }
 
@@ -83,7 +83,7 @@ impl Marked {
         self.fill_text(&self.text, |value| value.text.clone())
     }
 
-    /// Fills in a URL that has this text's markers.
+    /// Replaces the markers in a URL with their percent-encoded values.
     ///
     /// # Errors
     /// The message exceeds its budget.
@@ -91,7 +91,7 @@ impl Marked {
         Ok(self.url(marked, str::to_owned)?.0)
     }
 
-    /// Fills in a part of this text with its values as they are.
+    /// Replaces the markers in `marked` with their values, without escaping them.
     ///
     /// # Errors
     /// The message exceeds its budget.
@@ -99,7 +99,8 @@ impl Marked {
         self.fill(marked, |value| value.text.clone())
     }
 
-    /// Fills in HTML that has this text's markers: the text itself, or HTML that was generated from it.
+    /// Replaces the markers in HTML with their values, each escaped for its context. `marked` is
+    /// `self.text`, or HTML generated from it.
     ///
     /// # Errors
     /// The message exceeds its budget.
@@ -218,7 +219,8 @@ impl Marked {
                 short(&name)
             ));
         }
-        // This also fails if an attribute went over the budget.
+        // Budget errors from attributes are discarded above, but an exceeded budget stays exceeded,
+        // so this call reports them.
         self.budget
             .write(warnings[earlier..].iter().map(String::len).sum())?;
         Ok(rewritten)

@@ -44,7 +44,8 @@ impl Placeholder {
         })
     }
 
-    /// The value as part of a text, where `| json` gives its JSON form.
+    /// Evaluates the placeholder for insertion into a string. With `| json`, the result is JSON
+    /// text.
     pub fn eval(&self, base: &Base, scope: &Scope<'_>, budget: &Budget) -> Result<Value, Miss> {
         let value = self.value(base, scope, budget)?;
         Ok(if self.json {
@@ -59,7 +60,7 @@ impl Placeholder {
         self.choose(base, scope, budget).1
     }
 
-    /// The number of expressions that are evaluated to find the value, and that value.
+    /// Like [`Placeholder::value`], but also returns how many of the expressions were evaluated.
     pub fn choose(
         &self,
         base: &Base,
@@ -93,7 +94,6 @@ impl Placeholder {
         !self.fallbacks.is_empty()
     }
 
-    /// The first expression and its fallbacks.
     pub fn into_expressions(self) -> (Expression, Vec<Expression>) {
         (self.first, self.fallbacks)
     }

@@ -1,10 +1,12 @@
-//! A printed value. It remembers what filters such as `escape` did to it, so that its context does not encode it twice.
+//! A value that a template prints. It records which encodings filters such as `escape` have
+//! applied, so that automatic escaping does not apply them twice.
 
 use super::liquid::Fragment;
 use super::{escape_html, url};
 use std::sync::Arc;
 
-/// A joined text with more parts than this forgets them, and filters can no longer edit it as a link.
+/// The most fragments that a concatenated string keeps. Beyond this they are dropped, and later
+/// filters can no longer preserve its URL encoding.
 const MAX_KEPT_PARTS: usize = 256;
 /// A dummy URL prefix, used to encode a value as a query parameter.
 const PARAMETER: &str = "https:?";
@@ -23,11 +25,13 @@ pub(super) struct Encoded {
 pub(super) struct Printed {
     pub text: String,
     pub encoded: Encoded,
-    /// A joined text as a URL, with the values in it encoded.
+    /// For a concatenated string, its form as a URL, with the inserted values percent-encoded.
+    /// `None` if no encoding is needed.
     pub link: Option<String>,
     /// The fragments that `link` was joined from, flattened to one level.
     pub parts: Option<Arc<[Fragment]>>,
-    /// Whether the value stands within a path segment or parameter of the text that it is a part of.
+    /// Whether the value lies within a path segment or parameter of a URL, so that characters such
+    /// as `/` and `&` must be encoded.
     pub is_component: bool,
 }
 
@@ -46,8 +50,9 @@ impl Printed {
         }
     }
 
-    /// Joins the author's texts and values. If the result is used as a URL, a value cannot leave the parameter or extend
-    /// the host that the author wrote before it. Elsewhere it may be a whole path or query, unless it is a component.
+    /// Concatenates literal text and values into one value. If the result is used as a URL, a value
+    /// cannot break out of its query parameter or extend a literal host name. In other positions, a
+    /// value may supply a whole path or query, unless `is_component` is set.
     pub fn join(parts: &[Fragment], encoded: Encoded) -> Printed {
         let mut link = String::new();
         let mut in_parameter = false;
@@ -87,7 +92,8 @@ impl Printed {
         }
     }
 
-    /// The value for running text, if it is a joined text with URLs that mail clients would turn into links.
+    /// Prepares a concatenated string for body text, by encoding the values inside any URLs that
+    /// mail clients would turn into links. `None` means that it can be printed as it is.
     pub fn bare_link(&self) -> Option<Printed> {
         let link = self.link.as_ref()?;
         let is_one_link = url::is_link(link) && !link.contains(char::is_whitespace);
@@ -109,7 +115,7 @@ impl Printed {
         Some(Printed::new(text, self.encoded))
     }
 
-    /// The value for HTML text or a quoted attribute.
+    /// Escapes the value for HTML text or a quoted attribute.
     pub fn in_html(&self) -> String {
         let escape = if self.encoded.html {
             escape_once
@@ -122,9 +128,10 @@ impl Printed {
         }
     }
 
-    /// The value for its place in a URL.
+    /// Encodes the value for its position in a URL, between `before` and `after`.
     pub fn in_url(&self, before: &str, after: &str) -> String {
-        // A link within another link's parameter is decoded once before it is followed.
+        // A URL inside another URL's parameter is decoded once before it is followed, so start from
+        // the form whose own values are already encoded.
         let is_followed = |link: &&String| {
             url::is_link(link) || url::encode(before, link, after).ends_with(&url::normalize(link))
         };
@@ -166,14 +173,15 @@ fn ends_in_parameter(part: &Fragment, starts_in_one: bool) -> bool {
             let last = text.chars().rfind(|c| "?&#= \n".contains(*c));
             last.map_or(starts_in_one, |last| last == '=')
         }
-        // A value may be the start of a URL, up to one of its parameters.
+        // A value can itself open a parameter, as `https://a.org/?q=` does.
         Fragment::Value(Printed {
             text, is_component, ..
         }) => starts_in_one || (!is_component && text.ends_with('=') && text.contains('?')),
     }
 }
 
-/// Replaces joined values by their parts, and marks the values in parameters as components.
+/// Flattens concatenated values into their fragments, and sets `is_component` on the values inside
+/// URL parameters.
 pub(super) fn leaves(parts: &[Fragment]) -> Vec<Fragment> {
     let mut leaves = Vec::with_capacity(parts.len());
     for part in parts {
@@ -197,7 +205,8 @@ pub(super) fn leaves(parts: &[Fragment]) -> Vec<Fragment> {
     leaves
 }
 
-/// Marks the values that a capture prints within a path or query, so that they stay there if a filter joins its parts.
+/// Sets `is_component` on the values that a `capture` prints within a URL's path or query, so that
+/// they are still encoded if a filter later concatenates the fragments.
 pub(super) fn mark_components(parts: &mut [Fragment]) {
     let mut is_inside = false;
     for part in parts {

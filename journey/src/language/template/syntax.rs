@@ -1,10 +1,10 @@
-//! Chooses the parser for a text.
+//! Parses a template as plain placeholders or as Liquid.
 
 use super::placeholder::Placeholder;
 use super::{Content, Piece, Template, closing, foreign, liquid};
 use crate::expr::{Expression, Refused};
 
-/// The language of a text. Stored texts keep the one that they were saved with.
+/// The syntax of a template. Stored templates keep the syntax that they were saved with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Syntax {
     /// Only `{{ … }}`, with `default` and `json`, as before feature level 9. Tags are ordinary text.
@@ -15,7 +15,7 @@ pub enum Syntax {
 }
 
 impl Template {
-    /// Parses a text with [`Syntax::Placeholders`].
+    /// Parses a template with [`Syntax::Placeholders`].
     ///
     /// # Errors
     /// As [`Template::parse_with`].
@@ -23,7 +23,7 @@ impl Template {
         Template::parse_as(source, Syntax::Placeholders)
     }
 
-    /// Parses a text outside a journey.
+    /// Parses a template that is not part of a journey.
     ///
     /// # Errors
     /// As [`Template::parse_with`].
@@ -31,11 +31,12 @@ impl Template {
         Template::parse_with(source, syntax, &[])
     }
 
-    /// Parses a text that can also print `slots`, which [`Template::mark_with`] fills.
+    /// Parses a template that can also use the variables in `slots`, whose content is passed to
+    /// [`Template::mark_with`].
     ///
     /// # Errors
-    /// The text is not valid, or calls `happened`. Records keep only the types that journeys ask about, so outside a
-    /// journey it would be false for any other.
+    /// The template is invalid, or calls `happened` or `in_audience`. Customer records track only
+    /// the signal types that journeys use, so `happened` would wrongly be false for other types.
     pub fn parse_with(source: &str, syntax: Syntax, slots: &[&str]) -> Result<Template, Refused> {
         let read = crate::compile::on_large_stack(|| Template::read(source, syntax, slots));
         let read = read.ok_or_else(|| {
@@ -61,7 +62,7 @@ impl Template {
         }
     }
 
-    /// Parses a text of a journey. The caller must be on a large stack.
+    /// Parses a template on the current thread, which must have a large stack.
     pub(crate) fn read(source: &str, syntax: Syntax, slots: &[&str]) -> Result<Template, Refused> {
         let template = |content, needs_liquid, merge_tag| Template {
             source: source.to_owned(),
@@ -80,7 +81,8 @@ impl Template {
         let Some(Ok(pieces)) = (!has_tags(source)).then(|| pieces(source)) else {
             return Ok(template(as_liquid(false)?, true, None));
         };
-        // A text that earlier releases could run stays valid, on clusters of any level.
+        // Earlier releases accepted this template, so it must stay valid at every feature level. A
+        // foreign merge tag is therefore recorded for the caller instead of failing the parse.
         let merge_tag = spans(source).find_map(|span| {
             let quoted = || {
                 let inner = span.braces?.trim();
@@ -99,7 +101,8 @@ impl Template {
         Ok(template(content, false, merge_tag))
     }
 
-    /// Parses a text whose tags are all unknown to Liquid, such as `{% unsubscribe %}`, so that they are sent as written.
+    /// Parses a template whose tags are all unknown to Liquid, such as `{% unsubscribe %}`, so that
+    /// they are sent as written.
     pub(crate) fn read_for_receiver(source: &str) -> Option<Template> {
         let is_liquid = |span: Span<'_>| {
             span.text
@@ -114,7 +117,7 @@ impl Template {
         Template::read(source, Syntax::Placeholders, &[]).ok()
     }
 
-    /// A warning and its advice, if the text has a tag that only some relays replace.
+    /// A warning and a hint, if the template has a merge tag that only some SMTP relays fill in.
     pub fn relay_tag(&self) -> Option<(String, String)> {
         let tag = match self.needs_liquid {
             true => liquid::relay_tag(&self.source),
@@ -129,7 +132,8 @@ impl Template {
         ))
     }
 
-    /// A warning and its advice, if a text without tags has a hyphen that could be a minus sign or whitespace control.
+    /// A warning and a hint, if a template without tags has a hyphen that could be a minus sign or
+    /// whitespace control, as in `{{- x }}`.
     pub(crate) fn ambiguous_hyphen(&self) -> Option<(String, String)> {
         let is_ambiguous =
             |inner: &&str| inner.starts_with('-') && Placeholder::read(inner).is_ok();
@@ -166,7 +170,7 @@ pub fn has_tags(source: &str) -> bool {
     })
 }
 
-/// The author's text at an offset, and the content of the `{{ … }}` that follows it.
+/// A run of literal text with its offset, and the content of the `{{ … }}` that follows it.
 struct Span<'s> {
     at: usize,
     text: &'s str,

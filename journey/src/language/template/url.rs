@@ -1,9 +1,9 @@
-//! Values in URLs. The encoding depends only on where in the URL a value stands, so a link is the same in Markdown, in raw
-//! HTML and in plain text.
+//! Encodes the values that templates insert into URLs. The encoding depends only on a value's
+//! position in the URL, so a link is the same in Markdown, raw HTML and plain text.
 
 use std::fmt::Write as _;
 
-/// The schemes that a value may choose for a link.
+/// The schemes allowed in a link whose scheme comes from data.
 const LINK_SCHEMES: [&str; 5] = ["https", "http", "mailto", "tel", "sms"];
 /// Further prefixes that an image's URL may have.
 const IMAGE_PREFIXES: [&str; 5] = [
@@ -13,7 +13,7 @@ const IMAGE_PREFIXES: [&str; 5] = [
     "data:image/jpeg",
     "data:image/webp",
 ];
-/// Schemes that run code. A URL with one of them never takes a value.
+/// Schemes that can run code. Values must not be inserted into such URLs.
 const SCRIPT_SCHEMES: [&str; 3] = ["javascript", "vbscript", "data"];
 
 /// The scheme of a URL in lower case, and the text after its colon.
@@ -26,7 +26,7 @@ pub fn split_scheme(url: &str) -> Option<(String, &str)> {
     valid.then(|| (scheme.to_ascii_lowercase(), rest))
 }
 
-/// Whether a value may supply this URL for a link.
+/// Whether a URL's scheme is safe for a link that comes from data.
 pub fn is_link(url: &str) -> bool {
     split_scheme(url).is_some_and(|(scheme, _)| LINK_SCHEMES.contains(&scheme.as_str()))
 }
@@ -67,15 +67,16 @@ pub(super) fn encode(before: &str, value: &str, after: &str) -> String {
         };
     };
     let follows_word = rest.ends_with(char::is_alphanumeric);
-    // `https://example.org{{ path }}`
+    // The value supplies a whole path or query, as in `https://example.org{{ path }}`.
     if follows_word && value.starts_with(['/', '?', '#']) {
         return normalize(value);
     }
-    // `https://example.org/{{ code }}`, `https://{{ shop }}.example.org`
+    // The value is one component, as in `https://example.org/{{ code }}` or
+    // `https://{{ shop }}.example.org`.
     if rest.contains('/') || continues_host(after) || value.trim().is_empty() {
         return component();
     }
-    // `https://{{ site }}`
+    // The value supplies everything after the scheme, as in `https://{{ site }}`.
     if rest.is_empty() {
         return normalize(value);
     }

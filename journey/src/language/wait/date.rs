@@ -18,7 +18,8 @@ pub(crate) struct DateOptions {
 }
 
 impl Transition {
-    /// Evaluates the transition's `at`, which is `date`. A blank value counts as missing, with no path to name.
+    /// Evaluates `date`, the expression of the transition's `at`. A blank result gives
+    /// [`Miss::Unknown`] with an empty list of paths.
     pub(crate) fn date(
         &self,
         date: &Expression,

@@ -1,4 +1,5 @@
-//! The parts of a wait that fit it to a customer's week: a time zone read from data, and the weekdays on which it may end.
+//! Options that adapt a wait to the customer's local time: a time zone read from data, and the
+//! weekdays on which it may end.
 
 use super::{beyond, instant};
 use crate::expr::{Base, Expression, Miss, Scope};

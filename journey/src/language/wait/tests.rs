@@ -160,7 +160,7 @@ fn fields_dates_and_business_hours() {
             "2026-01-01T00:00:00Z",
             "2026-04-28T07:00:00Z",
         ),
-        // No offset: a local time of the zone, never midnight.
+        // A time without an offset is local to the zone, and keeps its time of day.
         (
             field("'2026-01-07T18:30'", "-1h", None),
             "2026-01-01T00:00:00Z",
@@ -207,7 +207,7 @@ fn fields_dates_and_business_hours() {
             "2026-01-01T00:00:00Z",
             "2026-06-01T11:00:00Z",
         ),
-        // A Friday at 16:00 local, two hours: Monday at 10:00.
+        // Two business hours after Friday 16:00 local time is Monday 10:00.
         (
             hours(2, &[]),
             "2026-11-20T15:00:00Z",

@@ -113,7 +113,7 @@ pub fn length(text: &str) -> Result<Span, String> {
         let whole = read(whole)
             .and_then(|n| n.checked_mul(each))
             .ok_or_else(too_long)?;
-        // More decimals than these are finer than a microsecond in every unit.
+        // More than 18 decimal places are finer than a microsecond, whatever the unit.
         let scale = u32::try_from(decimals.len())
             .ok()
             .filter(|n| *n <= 18)

@@ -1,4 +1,5 @@
-//! The audiences of a simulation, and the times at which its records are due.
+//! Manages a simulation's audiences, and schedules the customers whose memberships change over
+//! time.
 
 use super::{Notice, Simulation};
 use crate::audience::{Audience, Audiences};
@@ -18,8 +19,9 @@ impl Simulation<'_> {
         Ok(())
     }
 
-    /// Like [`Simulation::put_audience`], but a record catches up only when it is needed, or at the next
-    /// [sweep](Simulation::sweep). New periods see earlier signals only after [`Simulation::keep_timelines`].
+    /// Like [`Simulation::put_audience`], but updates a customer's memberships only on demand, or
+    /// at the next [sweep](Simulation::sweep). A new `count` or `sum` includes earlier signals only
+    /// if [`Simulation::keep_timelines`] was called before they arrived.
     ///
     /// # Errors
     /// It exceeds a workspace's limits.
@@ -51,7 +53,8 @@ impl Simulation<'_> {
         Ok(())
     }
 
-    /// Gives every signal's customer a record from now on, even if the signal concerns nothing.
+    /// From now on, creates a customer record for every signal, even if no journey or audience uses
+    /// the signal.
     pub fn remember_everyone(&mut self) {
         self.journeys.records_everything = true;
     }
@@ -61,7 +64,6 @@ impl Simulation<'_> {
         self.tick(to);
     }
 
-    /// The saved audiences.
     pub fn audiences(&self) -> &Audiences {
         &self.journeys.audiences
     }
@@ -89,18 +91,18 @@ impl Simulation<'_> {
             .collect()
     }
 
-    /// Every notice and date signal so far, in order.
+    /// The internal signals for audience joins, leaves and date entries so far, in order.
     pub fn notices(&self) -> &[Notice] {
         &self.notices
     }
 
-    /// Brings a record up to date with the definitions and the clock.
+    /// Brings one customer's memberships and date entries up to date.
     pub(super) fn catch_up(&mut self, key: &Identifier) {
         // This cannot fail, because only commands can be refused.
         let _ = self.input(key, Input::CatchUp { force: true });
     }
 
-    /// Queues a record for the time at which its audiences are next due.
+    /// Reschedules a customer for their next membership change, audience notice or date entry.
     pub(super) fn schedule(&mut self, key: &Identifier) {
         let Some(record) = self.customers.get_mut(key) else {
             return;

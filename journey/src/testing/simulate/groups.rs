@@ -1,4 +1,4 @@
-//! Lets a test choose the groups that its customers are in.
+//! Lets a test force its customers into particular split groups.
 
 use super::Simulation;
 use crate::customer::Customer;
@@ -7,7 +7,7 @@ use crate::split::Assigned;
 use std::sync::Arc;
 
 impl Simulation<'_> {
-    /// Puts every customer in this group of a split, instead of drawing one.
+    /// Puts every customer in this group of a split, instead of assigning one by hash.
     ///
     /// # Errors
     /// The journey has no such split or group, or the group's share is 0.

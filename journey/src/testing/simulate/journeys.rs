@@ -10,7 +10,7 @@ use crate::waiting::Pause;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The journeys of a run, by name and by the signal types that enter them.
+/// A simulation's journeys, indexed by name and by entry signal type.
 pub(super) struct Journeys {
     /// The versions of each journey, from version 1.
     by_name: BTreeMap<String, Vec<Arc<Compiled>>>,
@@ -20,7 +20,8 @@ pub(super) struct Journeys {
     pub identity: Option<Settings>,
     pub audiences: Audiences,
     pub watchers: Arc<Watchers>,
-    /// Counts changes, like the position of a server's catalog.
+    /// Increases with each published version or saved audience, like the log position of a server's
+    /// catalog.
     position: u64,
     /// The position and time at which each journey's live version was published, unless it was there from the start.
     published: BTreeMap<String, (u64, Time)>,
@@ -147,7 +148,8 @@ impl Journeys {
         self.audiences = Audiences::new(all, DateEntries::new(dated.collect()), None);
     }
 
-    /// The name under which a cap of the live version is counted. A day's counter ends with `@` and the date.
+    /// Maps an entry cap's counter name in the live version to the name under which its count is
+    /// stored across versions. A `per_day` counter ends with `@` and the date.
     pub(super) fn counter(&self, journey: &str, compiled: &str) -> String {
         let mut counters = DateCounters::default();
         for version in self.by_name.get(journey).into_iter().flatten() {

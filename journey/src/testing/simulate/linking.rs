@@ -23,7 +23,8 @@ impl Simulation<'_> {
         self.journeys.identity.as_ref()
     }
 
-    /// The key of the customer that a signal with these identifiers would start at; `None` if there are none.
+    /// The key of the customer that a signal with these identifiers is routed to before any merge;
+    /// `None` if there are no identifiers.
     ///
     /// # Errors
     /// A server would refuse the signal, because every listed identifier is junk.
@@ -106,7 +107,8 @@ impl Simulation<'_> {
         Ok(())
     }
 
-    /// Counts the signals of these types again, in the records that one side of an unlink now has.
+    /// After an unlink, recomputes a customer's activity and audience totals for these signal
+    /// types, from the records that still belong to them.
     fn recount(&self, customer: &mut Customer, types: &[String]) {
         for record in self.records_of(&customer.clone()) {
             for (kind, seen) in record
@@ -141,7 +143,7 @@ impl Simulation<'_> {
         self.chain(identifier).last().unwrap_or(identifier)
     }
 
-    /// The records from an identifier to its customer.
+    /// Follows merge pointers, yielding each key from `start` to the surviving customer's.
     pub(super) fn chain<'a>(
         &'a self,
         start: &'a Identifier,
@@ -200,7 +202,8 @@ impl Simulation<'_> {
             [from, into].map(|key| self.with_activity(&self.record(key)));
         let at = self.now();
         let record = self.record_mut(from);
-        // As on a server, the record hands over the first and last time of every signal type.
+        // As on a server, the surviving customer inherits the first and last time of every signal
+        // type.
         theirs.activity.merge(&record.activity);
         let moving = std::mem::take(&mut record.unsettled);
         record.executions.retain(|_, e| !e.is_unsettled());

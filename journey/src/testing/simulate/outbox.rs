@@ -1,4 +1,5 @@
-//! Keeps messages pending until the checks before sending release them, and records what was sent to whom.
+//! Simulates message delivery. Messages stay pending until they pass the same checks as on a
+//! server, and the outbox records what was sent to whom.
 
 use super::{FIRED_AT_ONCE, Key, SIMULATED, Simulation};
 use crate::action_kind::Destination;
@@ -16,10 +17,10 @@ use crate::signal::Identifier;
 use crate::time::Time;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A message that was sent, or that never will be.
+/// A message that was sent or withdrawn.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// The execution, by the key that it started with.
+    /// The execution's original key, from before any merge.
     pub execution: Key,
     /// The action's number.
     pub number: u64,
@@ -55,7 +56,8 @@ impl Outbox {
         };
     }
 
-    /// Skips a message on a topic that the customer does not get. After a merge, an opt-out wins.
+    /// Returns a skip verdict if the customer is not subscribed to the topic. If merged records
+    /// disagree, the opt-out wins.
     fn check_topic(&self, customer: &Customer, topic: &str) -> Option<Verdict> {
         let choice = |key: &Identifier| self.topics.get(&(key.clone(), topic.to_owned())).copied();
         let chosen = customer.owned().filter_map(choice).min();
@@ -104,7 +106,8 @@ impl Simulation<'_> {
         let outbox = self.outbox.get_or_insert_default();
         outbox.policy.require_topic(topic)?;
         for identifier in owned {
-            // As on the server, a subscription belongs to the key alone.
+            // As on a server, a subscription is stored only under the customer's key, while an
+            // opt-out is stored under all their identifiers.
             if subscribed && identifier != key {
                 outbox.topics.remove(&(identifier, topic.to_owned()));
             } else {
@@ -136,7 +139,8 @@ impl Simulation<'_> {
         }
     }
 
-    /// Processes the notices and timers that are due, and then sends, postpones or withdraws the messages whose turn it is.
+    /// Processes the notices and timers that are due, and then sends, postpones or withdraws the
+    /// messages that are ready.
     pub(super) fn deliver(&mut self) {
         let is_due = |(due, _): &(Time, Identifier)| *due <= self.now();
         if self.outbox.is_some() || self.wakes.first().is_some_and(is_due) {
@@ -144,8 +148,8 @@ impl Simulation<'_> {
         }
     }
 
-    /// Makes the checks that are due by `to`, until a timer comes first. The timers of one instant fire before its
-    /// messages leave.
+    /// Runs the message checks that are due by `to`, stopping early if a timer is due first. Timers
+    /// fire before messages that are due at the same instant.
     pub(super) fn deliver_until(&mut self, to: Time) {
         while let Some((at, customer)) =
             self.outbox.as_ref().and_then(|o| o.checks.first().cloned())

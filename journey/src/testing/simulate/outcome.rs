@@ -19,7 +19,6 @@ pub struct Key {
 }
 
 impl Key {
-    /// The key of an execution.
     pub fn of(state: &Execution) -> Key {
         Key {
             customer: state.customer.clone(),
@@ -54,7 +53,7 @@ impl Key {
     }
 }
 
-/// The fate of a signal.
+/// The result of processing a signal.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SignalOutcome {
     /// Whether the source and ID were seen before. If so, nothing happened, and `parts` is the original result.
@@ -63,12 +62,12 @@ pub struct SignalOutcome {
     pub parts: Vec<PartOutcome>,
 }
 
-/// The fate of a signal in one execution.
+/// A signal's result in one execution.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartOutcome {
     pub journey: String,
     pub instance: Option<String>,
-    /// The run; 0 where none started.
+    /// The run number; 0 if no execution started.
     pub run: u32,
     pub fate: Fate,
     /// Whether the execution only reacted to a change in its customer, without receiving the signal.
@@ -88,7 +87,7 @@ impl PartOutcome {
     }
 }
 
-/// A notice of an audience, or the signal of a date entry, that was processed.
+/// A processed internal signal: a customer joined or left an audience, or a date entry became due.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Notice {
     /// The customer's key.

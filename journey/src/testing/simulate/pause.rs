@@ -13,7 +13,8 @@ impl Simulation<'_> {
         pause.entries_wait = true;
     }
 
-    /// Activates a paused journey. The entries that have waited are taken, or else discarded.
+    /// Activates a paused journey. Entries that were queued during the pause are processed, unless
+    /// `discard_entries` is set.
     pub fn activate(&mut self, journey: &str, discard_entries: bool) {
         let pause = self.journeys.pauses.entry(journey.to_owned()).or_default();
         (pause.entries_wait, pause.position) = (false, pause.position + 1);
@@ -44,7 +45,8 @@ impl Simulation<'_> {
         {
             self.settle(key);
         }
-        // Timers that came due during the pause, or while their runs were catching up, have left the queue.
+        // `advance` drops timers that become due while the journey is paused or the execution is
+        // still processing queued signals. Storing each execution again requeues its next timer.
         for state in self.unsettled(key).to_vec() {
             if state.journey == journey {
                 self.store(&state);

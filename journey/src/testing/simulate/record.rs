@@ -32,7 +32,7 @@ impl SimulatedCustomer {
         self.executions.values().map(Arc::as_ref)
     }
 
-    /// The first result of a signal with the same source and ID.
+    /// The original result, if a signal with the same source and ID has been processed before.
     pub fn receipt(&self, signal: &Signal) -> Option<&Vec<PartOutcome>> {
         self.receipts.get(&id_hash(signal))
     }
@@ -84,7 +84,7 @@ impl Simulation<'_> {
         summary.activity
     }
 
-    /// A copy of a record whose activity is up to date.
+    /// Copies a customer, rebuilding the summary of their past signals if it is out of date.
     pub(super) fn with_activity(&self, customer: &Customer) -> Customer {
         let mut copy = customer.clone();
         if !self.journeys.watchers.is_current(&customer.activity) {

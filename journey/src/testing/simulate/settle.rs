@@ -1,4 +1,5 @@
-//! Commits the changes of a turn in a simulation, and settles the actions that they create.
+//! Commits the changes that an input causes in a simulation, and gives the new actions their
+//! simulated results.
 
 use super::{Happened, Key, Recorded, SIMULATED, Simulation};
 use crate::decide::{self, AttemptResult, Moment};
@@ -12,7 +13,8 @@ use crate::turn::{Changes, ExecutionKey, Input};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The maximum number of actions that may fail after one input. A journey can answer each failure with the same action.
+/// The most actions of one execution that may fail after one input. This stops a journey that
+/// reacts to each failure by running the same action again.
 const FAILURES_AT_ONCE: usize = 100;
 
 impl Simulation<'_> {
@@ -82,8 +84,8 @@ impl Simulation<'_> {
         }
     }
 
-    /// Does the work that a server's scheduler would start at once: settles new actions, and releases the inputs that
-    /// waited for a hold to end.
+    /// Does the work that a server's scheduler would start at once: resolves new actions, and
+    /// releases the inputs that waited for a hold to end.
     pub(super) fn settle(&mut self, customer: &Identifier) {
         self.settle_actions();
         let waiting = self.unsettled(customer).iter().filter(|e| owes_release(e));
@@ -101,7 +103,7 @@ impl Simulation<'_> {
         }
     }
 
-    /// Settles the new actions, and those that their failures create.
+    /// Applies the immediate result of each new action, including actions created by those results.
     fn settle_actions(&mut self) {
         let mut failures: BTreeMap<Key, usize> = BTreeMap::new();
         while let Some(recorded) = self.actions.get(self.examined) {

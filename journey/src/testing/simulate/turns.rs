@@ -10,7 +10,8 @@ use crate::turn::{
 };
 
 impl Simulation<'_> {
-    /// Takes the turn for an input, after any that are overdue, and then settles what it leaves pending.
+    /// Processes an input, after any overdue timers that must precede it. Then resolves the new
+    /// actions and releases queued inputs.
     pub(super) fn input(
         &mut self,
         key: &Identifier,
@@ -28,7 +29,8 @@ impl Simulation<'_> {
         outcome
     }
 
-    /// Releases the signals that have waited for any of a customer's journeys.
+    /// Processes the signals that were queued for this customer while a journey was paused, if they
+    /// can now run.
     pub(super) fn release_queues(&mut self, key: &Identifier) {
         for journey in self
             .customer(key)
@@ -39,7 +41,7 @@ impl Simulation<'_> {
         }
     }
 
-    /// Takes one turn and commits its changes.
+    /// Processes one input for a customer, and commits the changes.
     pub(super) fn turn(
         &mut self,
         key: &Identifier,
@@ -154,7 +156,8 @@ impl Simulation<'_> {
         let state = state.filter(|state| state.is_unsettled() || !question.touched);
         let version = start.as_ref().map(|start| start.version);
         let version = version.or(state.map(|state| state.version));
-        // A settled execution has no use for a change of its customer.
+        // There is no version if `state` was filtered out above: an execution that has ended with
+        // nothing pending ignores changes to its customer.
         let Some(compiled) = version.and_then(|v| self.version(&key.journey, v)) else {
             return Ok(());
         };

@@ -12,7 +12,8 @@ use crate::turn::MigrationTarget;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// Each execution's decisions with their signals, by the key that it started with.
+/// The events of each decision and the signal that caused it, by the execution's original key (from
+/// before any merge).
 pub(super) type Timelines = BTreeMap<Key, Vec<(Option<Signal>, Vec<Event>)>>;
 
 impl Simulation<'_> {
@@ -46,7 +47,8 @@ impl Simulation<'_> {
         Ok(())
     }
 
-    /// The version that an execution is migrated to, with the values that it takes from the timeline.
+    /// Looks up a migration's target version, and backfills the values that it needs from the
+    /// execution's timeline.
     pub(super) fn target(
         &self,
         migration: &Migration,

@@ -7,10 +7,9 @@ use crate::event::Event;
 use crate::execution::Execution;
 use std::rc::Rc;
 
-/// One event, as a watcher gets it.
+/// An event with its context, as passed to a [`Watcher`].
 #[derive(Clone, Copy, Debug)]
 pub struct Happened<'a> {
-    /// The execution.
     pub key: &'a Key,
     /// The execution before the event; `None` before a start.
     pub before: Option<&'a Execution>,

@@ -67,7 +67,8 @@ pub(super) fn collect<'a>(
     Ok(found.into_values().collect())
 }
 
-/// Parses an entry of `audiences`; `None` for a path where files cannot be read.
+/// Parses an entry of `audiences`. Returns `None` for a file path if the audiences come from a
+/// workspace instead of files.
 fn read(written: &Written, text: &str, supply: Supply<'_>) -> Result<Option<Audience>, String> {
     let (definition, path) = match (written.value(text)?, supply) {
         (definition @ Value::Map(_), _) => (definition.to_json(), None),

@@ -95,7 +95,7 @@ impl TestRun<'_> {
         Ok(wrong)
     }
 
-    /// The groups that a step credited, sorted.
+    /// The split groups that were credited with reaching the goal during a step, sorted.
     pub(super) fn credited(&self, did: &Did) -> Vec<String> {
         let mut groups = self.noted.borrow().credited[did.first_credit..].to_vec();
         groups.sort();

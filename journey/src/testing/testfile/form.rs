@@ -105,7 +105,7 @@ pub(super) struct Step {
 }
 
 impl Step {
-    /// How many things the step does. It may do at most one.
+    /// The number of operations in the step. A valid step has at most one.
     pub(super) fn operations(&self) -> usize {
         let kinds = [
             self.signal.is_some(),
@@ -171,7 +171,7 @@ pub(super) struct ActionEnd {
     pub(super) is: String,
     pub(super) gives: Option<Written>,
     pub(super) notes: Option<String>,
-    /// Which of the pending actions of that name, from 1 for the oldest.
+    /// Selects among pending actions with the same name, where 1 is the oldest.
     pub(super) nth: Option<std::num::NonZeroUsize>,
 }
 
@@ -198,7 +198,6 @@ pub(super) struct Expect {
     pub(super) instance: Option<String>,
 }
 
-/// Reads a test file.
 pub(super) fn read(text: &str) -> Result<File, Problem> {
     serde_saphyr::from_str_with_options(text, options()).map_err(|error| {
         let place = error.location();

@@ -168,7 +168,7 @@ fn object<'a>(values: impl Iterator<Item = (&'a String, &'a Value)>) -> Map<Stri
         .collect()
 }
 
-/// A text that all incidents contain.
+/// Finds a substring common to all incidents, so that one `incident` expectation matches them all.
 fn common(incidents: &[String]) -> Option<String> {
     let first = incidents.first()?;
     let parts = [

@@ -8,7 +8,7 @@ use crate::simulate::Message;
 use crate::value::Value;
 use serde_json::json;
 
-/// One of `sent` and `withdrawn`: its key, what is expected, and what happened.
+/// The key (`sent` or `withdrawn`), the expected messages and the actual messages.
 type List<'a> = (&'static str, &'a [ExpectedMessage], Vec<&'a Message>);
 
 impl TestRun<'_> {
@@ -25,7 +25,8 @@ impl TestRun<'_> {
         wrong.map(failure).collect()
     }
 
-    /// The expectations that would pass, for the lists that the step has.
+    /// Builds `sent` and `withdrawn` expectations that match the actual messages, but only for the
+    /// keys that the step already checks.
     pub(super) fn found_messages(&self, expect: &Expect, did: &Did) -> Fields {
         let field = |list: List<'_>| {
             let places = list.2.iter().map(|message| &message.action.place);

@@ -20,7 +20,7 @@ const PROFILE_UPDATE: &str = "crm.contact.updated";
 /// The possible next steps.
 #[derive(Clone, Debug, Default)]
 pub struct Next {
-    /// Signals that something waits for.
+    /// Signals that could start, advance or end an execution.
     pub signals: Vec<NextSignal>,
     /// Actions whose result is awaited.
     pub results: Vec<Recorded>,
@@ -30,7 +30,7 @@ pub struct Next {
     pub due: Option<Time>,
 }
 
-/// A signal that something waits for.
+/// A suggested signal, with example data.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NextSignal {
     pub kind: String,
@@ -72,7 +72,7 @@ impl Signals {
             let path: Vec<&str> = path.iter().map(String::as_str).collect();
             match path.as_slice() {
                 ["signal", "data", fields @ ..] => put(&mut signal.data, fields, value),
-                // Identifiers come with every signal.
+                // `customer.id` comes from the signal's identifiers, so it needs no attribute.
                 ["customer", "id"] => {}
                 ["customer", field] => put(&mut signal.attributes, &[*field], value),
                 _ => {}
@@ -81,7 +81,8 @@ impl Signals {
         signal
     }
 
-    /// Replaces notices and dates, which no one can send, with signals that the audiences and date rules depend on.
+    /// Replaces the internal signals for audience changes and date entries, which a test cannot
+    /// send, with ordinary signals that can cause them.
     fn replace_internal(&mut self, audiences: &Audiences, entry: &[CompiledEntry]) {
         let all = std::mem::take(&mut self.0).into_iter();
         let (internal, sendable): (Vec<_>, _) = all.partition(|signal| is_internal(&signal.kind));
@@ -102,7 +103,8 @@ impl Signals {
             for kind in audience.signal_types() {
                 self.named(kind);
             }
-            // A new customer needs a record before a period can run out, so this is offered even without attributes to read.
+            // Suggest a profile update even if the audience reads no attributes. A condition such
+            // as `!happened(web.login, 30d)` can only become true for a customer who has a record.
             let attributes = &mut self.named(PROFILE_UPDATE).0.attributes;
             for (FactPath(path), value) in audience.when.wanted().into_iter().filter(|_| joins) {
                 let fields: Vec<&str> = path.iter().skip(1).map(String::as_str).collect();

@@ -10,7 +10,7 @@ use crate::simulate::Key;
 use crate::task::Task;
 use crate::value::Value;
 
-/// The number of the action that a step has made fail with this input.
+/// The action's number, if `input` is a failure that the test itself supplied.
 pub(super) fn failed_by_test(input: &Input<'_>) -> Option<u64> {
     let Input::ActionResult { action, result, .. } = input else {
         return None;
@@ -19,7 +19,8 @@ pub(super) fn failed_by_test(input: &Input<'_>) -> Option<u64> {
 }
 
 impl TestRun<'_> {
-    /// Settles an action. Returns the refusal, if a task does not accept the result.
+    /// Applies a `result` step to its pending action. Returns the reason if a task rejects the
+    /// result.
     pub(super) fn result(
         &mut self,
         step: &Step,
@@ -86,7 +87,8 @@ impl TestRun<'_> {
         (owed.filter(|owed| is_it(&owed.action))).nth(end.nth.map_or(0, |nth| nth.get() - 1))
     }
 
-    /// A task is completed with the command that a person would give, so that its outcomes are checked.
+    /// Builds the command with which a person would complete the task, so that the result is
+    /// validated against the task's `outcomes`. Returns `None` if no command is needed.
     fn task_completion(
         &self,
         key: &Key,

@@ -1,4 +1,5 @@
-//! What the tests of a file share: the versions of the journey, audiences, identity settings and a contact policy.
+//! The settings shared by all tests in a file: journey versions, audiences, identity settings and
+//! the contact policy.
 
 use super::audiences::{self, Supply};
 use super::form::{File, Test};

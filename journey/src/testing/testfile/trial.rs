@@ -1,5 +1,6 @@
-//! Runs a test file interactively for journey authors. It reports each step's effects, the possible next steps, and a
-//! copy of the file that expects the actual results. Existing expectations are checked as usual.
+//! A *trial* runs a test file interactively for journey authors. It reports each step's effects,
+//! the possible next steps, and a copy of the file that expects the actual results. Existing
+//! expectations are checked as usual.
 
 use super::audiences::Supply;
 use super::next::Next;
@@ -26,7 +27,6 @@ pub const TRIED_BYTES: usize = 4 * 1024 * 1024;
 /// The results of a trial. `S` is the caller's representation of a step.
 #[derive(Clone, Debug)]
 pub struct Trial<S> {
-    /// The result of each test, in order.
     pub tests: Vec<TriedTest<S>>,
     /// Errors in the test file. A test stops at its first error.
     pub problems: Vec<Problem>,
@@ -57,11 +57,11 @@ pub struct TriedStep<'a> {
     pub parts: &'a [PartOutcome],
     /// Why the step's command was refused.
     pub refused: Option<&'a str>,
-    /// What happened, in order.
+    /// The decisions that the step caused, in order.
     pub entries: Vec<TrialDecision>,
-    /// Actions that would have been done.
+    /// The actions that a server would have performed.
     pub actions: &'a [Recorded],
-    /// The execution that the step is about, explained; `None` before one started.
+    /// The execution that the step checks, with its `why` explanation; `None` if none has started.
     pub execution: Option<(&'a Execution, Explanation)>,
     /// The failed expectations.
     pub failures: Vec<String>,
@@ -91,7 +91,7 @@ pub enum Cause {
     },
     /// An operator's command, by name.
     Command(&'static str),
-    /// The result of the action of this number.
+    /// The result of the action with this number.
     Action(u64),
     /// The release of an input that was queued during a hold.
     Release,
@@ -254,7 +254,7 @@ pub fn try_out_checked<S>(
                     }
                 }
             }
-            // The step has already been validated.
+            // This cannot fail, because `last` has already run successfully.
             tried.next = running.next(last).unwrap_or_default();
             bytes = running.noted.borrow().shown.as_ref().map_or(0, |s| s.bytes);
             ended

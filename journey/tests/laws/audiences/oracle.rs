@@ -1,4 +1,5 @@
-//! Conditions, and a naive way to evaluate them on a list of signals. It shares no code with the rules.
+//! Conditions, and a naive way to evaluate them on a list of signals. It shares no code with the
+//! implementation under test.
 
 use crate::random::Random;
 use sojourn_journey::time::{Span, Time};
@@ -60,7 +61,8 @@ impl Window {
         }
     }
 
-    /// The totals of the signals in it; `None` if there are none and the customer is too new to tell.
+    /// The `total` of each signal in the window; `None` if there are none and the customer is too
+    /// new to tell.
     fn totals(self, facts: &[Fact], now: Time) -> Option<Vec<i64>> {
         let period = Span::from_seconds(self.period);
         let inside = facts.iter().filter(|fact| {
@@ -97,7 +99,7 @@ impl Condition {
         }
     }
 
-    /// The windows of its counts and sums.
+    /// The windows of the condition's counts and sums.
     fn windows(&self) -> Vec<Window> {
         match self {
             Condition::CountAtLeast(window, _) | Condition::SumAtLeast(window, _) => vec![*window],
@@ -109,8 +111,8 @@ impl Condition {
         }
     }
 
-    /// Whether the customer must be a member; `None` where the design allows either answer. That is so while a signal is
-    /// within 1% of a period past its end.
+    /// Whether the customer must be a member. Returns `None` if either answer is correct, because
+    /// counts and sums may keep a signal up to 1% longer than their period.
     pub fn decides(&self, facts: &[Fact], now: Time) -> Option<bool> {
         let is_open = |window: &Window| {
             let period = Span::from_seconds(window.period).0;
@@ -122,7 +124,7 @@ impl Condition {
         (!self.windows().iter().any(is_open)).then_some(is_member)
     }
 
-    /// Its value, or `None` if that is unknown.
+    /// Evaluates the condition; `None` means unknown.
     fn value(&self, facts: &[Fact], now: Time) -> Option<bool> {
         let plan = newest(facts, |fact| fact.plan);
         let either = |parts: &[Condition; 2], decisive: bool| {

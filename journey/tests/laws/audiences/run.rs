@@ -54,7 +54,7 @@ fn object(json: serde_json::Value) -> BTreeMap<String, Value> {
     map
 }
 
-/// What the oracle knows of a customer. After a merge, both have the same.
+/// The oracle's view of a customer. Merged customers have the same facts.
 #[derive(Clone, Default)]
 pub struct Person {
     pub facts: Vec<Fact>,
@@ -91,20 +91,20 @@ impl Run {
         self.simulation.clock().expect("the clock has started")
     }
 
-    /// The customer whose identifier is this key.
+    /// The index of the customer with this key.
     pub fn number_of(key: &Identifier) -> usize {
         let number = IDENTIFIERS.iter().position(|name| *name == key.name);
         number.expect("one of the customers")
     }
 
-    /// What the oracle says of a membership at a time, given the signals so far.
+    /// The oracle's expected membership at `at`, given the signals so far.
     pub fn expected(&self, customer: usize, audience: usize, at: Time) -> Option<bool> {
         let facts = &self.people[customer].facts;
         let condition = self.conditions[audience].as_ref();
         condition.map_or(Some(false), |c| c.decides(facts, at))
     }
 
-    /// The entry in the customer's record.
+    /// The membership as it is stored in the customer's record.
     pub fn entry(&self, customer: usize, audience: usize) -> Option<Membership> {
         let key = self.simulation.key_for(&[identifier(customer)]).ok()??;
         let memberships = &self.simulation.customer(&key)?.audiences;
@@ -115,7 +115,7 @@ impl Run {
         self.entry(customer, audience).is_some_and(|e| e.member)
     }
 
-    /// Performs a step. A put is not followed by a sweep.
+    /// Performs a step. Saving an audience does not recompute existing customers' memberships.
     pub fn perform(&mut self, step: &Step) {
         match step {
             Step::Send(sent) => self.send(sent),
@@ -132,7 +132,7 @@ impl Run {
                 self.conditions[*number] = Some(condition.clone());
             }
             &Step::Merge(from, into) => {
-                // It is refused if one of them has had no signal.
+                // The merge is refused if either customer has had no signal, and so has no record.
                 let merged = self.simulation.merge(&identifier(from), &identifier(into));
                 if merged.is_ok() {
                     self.merge(from, into);
@@ -149,7 +149,8 @@ impl Run {
         }
         let now = self.now();
         let in_seconds = |seconds| now.plus(Span::from_seconds(seconds));
-        // Two values of an attribute never have the same time, because then their order would matter.
+        // Give each signal with attributes a distinct time. With equal times, the attribute's value
+        // would depend on the order of arrival.
         let has_attributes = sent.plan.is_some() || sent.trial_ends.is_some();
         let nudge = if has_attributes {
             sent.number as i64

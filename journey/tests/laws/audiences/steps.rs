@@ -9,10 +9,9 @@ pub const AUDIENCES: usize = 3;
 /// A signal. Times are in seconds from the moment at which it is sent.
 #[derive(Clone, Debug)]
 pub struct Sent {
-    /// Identifies the signal.
     pub number: usize,
     pub customer: usize,
-    /// A second customer whose identifier it carries, which merges the two.
+    /// A second customer whose identifier the signal also carries, which merges the two.
     pub links: Option<usize>,
     pub kind: &'static str,
     pub age: i64,

@@ -6,7 +6,7 @@ use sojourn_journey::expr::{Base, Miss};
 use sojourn_journey::template::{Syntax, Template};
 use std::collections::BTreeMap;
 
-/// The cases that show a documented difference.
+/// The cases in which we differ from standard Liquid in a documented way.
 const DIFFERENT: &[&str] = &[
     "filters, date, negative timestamp string",
     "filters, divided by, render",

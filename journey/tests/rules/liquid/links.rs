@@ -105,7 +105,7 @@ fn a_link_whose_values_cannot_be_traced_stops_the_email() {
         ));
         assert_eq!(other_uses.unwrap().plain_text().unwrap(), "24 https:");
     }
-    // Texts outside emails do not encode their values, so they have nothing to lose.
+    // Templates outside emails never URL-encode their values, so such a filter is allowed there.
     let text = r#"{{ "https://a.org/?q=" | append: customer.name | split: "," | first }}"#;
     assert_eq!(render(text), "https://a.org/?q=Ann Lee");
 }

@@ -1,4 +1,4 @@
-//! Seeded random texts, some of them damaged: none panics, and no value becomes markup.
+//! Random templates, some of them corrupted, never cause a panic or let a value become markup.
 
 use super::{ANN, with_scope};
 use sojourn_journey::expr::Base;
@@ -49,7 +49,7 @@ fn random_texts_never_panic_or_turn_a_value_into_markup() {
         }
         let text = String::from_iter(text);
         match Template::parse_as(&text, Syntax::Liquid) {
-            // A panic in the parser is reported without a place.
+            // An error without a position would mean that the parser panicked.
             Err(refused) => assert!(refused.place.is_some(), "seed {seed}: {text}"),
             Ok(template) => {
                 if let Ok(marked) = with_scope(ANN, |scope| template.mark(&Base::default(), scope))

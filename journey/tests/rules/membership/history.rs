@@ -65,7 +65,8 @@ fn a_join_is_quiet_if_it_only_closes_a_gap_in_the_history() {
             None,
             false,
         ),
-        // The time of the last order survives, so this customer is known to lapse on day 205.
+        // The last order has expired but its time is kept, so the condition is known to become true
+        // on day 205.
         ("!happened(shop.order, 200d)", None, true),
     ] {
         let mut world = world(IS_PRO);
@@ -111,7 +112,8 @@ fn a_gap_in_a_deleted_audience_does_not_silence_a_join_of_another() {
     fill.add_expired("shop.order", at("5d"));
     audiences.catch_up(&mut customer, fill, now);
 
-    // The customer lapses on day 205. Before their record catches up, one audience is deleted and the other is saved again.
+    // The customer's last order becomes 200 days old on day 205. Before their record is updated,
+    // one audience is deleted and the other is saved again.
     let now = at("206d");
     let audiences = Audiences::new(vec![save(lapsed, 1_003, now)], DateEntries::default(), None);
     let mut fill = audiences.fill(&customer);

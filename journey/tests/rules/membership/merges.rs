@@ -81,7 +81,7 @@ fn a_count_that_is_added_after_a_merge_has_the_signals_of_both_records_once() {
     world.step("0s", &order);
     send_from_device(&mut world, &order);
     merge(&mut world);
-    // This row has the ID of the device's order.
+    // This row has the same ID as the device's order, so it must not be counted again.
     import(&mut world, &order);
     put(&mut world, "count(shop.order, 10d) == 2");
     assert_eq!(verdict(&world), Verdict::Member);

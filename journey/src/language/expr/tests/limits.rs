@@ -6,7 +6,8 @@ use super::*;
 use crate::compile::on_large_stack;
 use std::time::{Duration, UNIX_EPOCH};
 
-/// This thread's CPU time, which other work on the machine does not increase. Without Linux's count, it is the wall clock.
+/// This thread's CPU time, which other work on the machine does not increase. Falls back to the
+/// wall clock if `/proc` does not provide it.
 fn cpu_time() -> Duration {
     let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
     let nanos = stat.split(' ').next().and_then(|word| word.parse().ok());

@@ -14,7 +14,9 @@ pub(super) enum Condition {
     Value(Operand),
     Compare(Operand, &'static str, Operand),
     Not(Box<Condition>),
-    /// Conditions that group from the right, each with the result that ends the chain: true before `or`.
+    /// Conditions joined by `and` or `or`, which associate to the right as in Liquid. Each is
+    /// paired with the result that short-circuits the chain: `true` before `or`, and `false` before
+    /// `and`.
     Chain(Vec<(Condition, bool)>),
 }
 

@@ -1,5 +1,5 @@
-//! Computes operands and applies filters. A missing value is `nil`, but whatever is computed from it remembers that, and
-//! stops the message if it is printed.
+//! Evaluates operands and applies filters. A missing value evaluates to `nil`, and taints
+//! everything computed from it. Printing a tainted value prevents the message from being sent.
 
 use super::filters::{self, Arguments};
 use super::render::Renderer;
@@ -20,7 +20,7 @@ use std::rc::Rc;
 /// A part of the output.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::language::template) enum Fragment {
-    /// The author's text, which may be markup.
+    /// Literal text from the template, which may contain markup.
     Text(String),
     Value(Printed),
 }
@@ -57,14 +57,15 @@ impl Fragment {
     }
 }
 
-/// What a value was computed from.
+/// A value's provenance: the data that it was computed from, and the encodings applied to it.
 #[derive(Clone, Default)]
 pub(super) struct Origin {
     pub missing: BTreeSet<Rc<str>>,
-    /// Indexes of the program's expressions.
+    /// The expressions that the value was computed from, as indexes into `Program::expressions`.
     pub read: BTreeSet<usize>,
     pub encoded: Encoded,
-    /// The filter or expression that mixed a link's values with its structure, so that they can no longer be encoded.
+    /// The filter or expression that turned a URL into a plain string, so that the values inserted
+    /// into it can no longer be found and percent-encoded.
     pub flattened_by: Option<Rc<str>>,
 }
 
@@ -90,9 +91,10 @@ impl Origin {
 pub(super) struct Datum {
     pub value: Value,
     pub origin: Origin,
-    /// How a capture, a range or a joined text is printed.
+    /// The literal text and values to print instead of `value`. Set for captures, ranges, and
+    /// strings built with filters such as `append`.
     pub fragments: Option<Vec<Fragment>>,
-    /// Whether the fragments print as one value, so that none of them is markup.
+    /// Whether `fragments` is printed as a single value, so that its literal text is escaped too.
     pub is_joined: bool,
 }
 
@@ -133,7 +135,8 @@ impl Datum {
         }
     }
 
-    /// The text as a URL, if it has values that need encoding there.
+    /// The string with its inserted values percent-encoded, for use as a URL; `None` if none needs
+    /// encoding.
     pub fn link(&self) -> Option<String> {
         Printed::join(self.fragments.as_ref()?, self.origin.encoded).link
     }
@@ -308,7 +311,7 @@ impl Renderer<'_> {
         self.budget
             .spend((before - self.steps) as usize * BYTES_PER_STEP)?;
         match result {
-            // A loop could otherwise wrap a variable in lists without end.
+            // Without this limit, a loop could nest a variable one level deeper on every iteration.
             Ok(value) if !names.is_empty() && value.depth() > MAX_JSON_DEPTH => {
                 return Err(format!("a value nests more than {MAX_JSON_DEPTH} levels"));
             }

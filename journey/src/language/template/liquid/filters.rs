@@ -1,4 +1,4 @@
-//! The table of filters, and the checks of their arguments when a text is saved.
+//! The table of Liquid filters, and the validation of their arguments at parse time.
 
 pub mod amount;
 mod date;
@@ -21,7 +21,7 @@ use crate::template::{MAX_VALUES, language};
 use crate::value::Value;
 use std::borrow::Cow;
 
-/// A filter's result. An error reads as a sentence after the filter's name.
+/// A filter's result. Error messages are written to follow the filter's name, as in "needs a list".
 type Filtered = Result<Value, String>;
 type Apply = fn(&Arguments<'_>) -> Filtered;
 
@@ -58,19 +58,19 @@ pub(super) struct Arguments<'a> {
     pub input: &'a Datum,
     pub rest: &'a [Datum],
     pub option: Option<Value>,
-    /// The text's expressions, to which the origins of values refer.
+    /// The template's expressions, which `Origin::read` refers to by index.
     pub expressions: &'a [Expression],
     pub base: &'a Base,
     pub scope: &'a Scope<'a>,
 }
 
 impl Arguments<'_> {
-    /// An argument; `nil` if it was left out.
+    /// The argument at this index; `nil` if it was omitted.
     fn value(&self, at: usize) -> &Value {
         self.rest.get(at).map_or(&Value::Null, |datum| &datum.value)
     }
 
-    /// An argument that is neither left out nor `nil`.
+    /// The argument at this index, unless it is omitted or `nil`.
     fn given(&self, at: usize) -> Option<&Value> {
         Some(self.value(at)).filter(|value| **value != Value::Null)
     }

@@ -1,11 +1,13 @@
-//! Cuts a text into tokens. It applies whitespace control, drops comments and expands `{% liquid %}`.
+//! Splits a template into tokens. It applies whitespace control, drops comments and expands
+//! `{% liquid %}`.
 
 use super::values::is_space;
 use super::{MAX_TAGS, Mistake, scan};
 use crate::problem::short;
 use crate::template::closing;
 
-/// The name of the token that ends the lines of `{% liquid %}`. No tag can have it.
+/// The name of the synthetic tag that marks the end of a `{% liquid %}` block. No real tag can have
+/// this name.
 pub(super) const END_OF_LINES: &str = "%}";
 
 #[derive(Clone, Copy, PartialEq)]
@@ -20,7 +22,7 @@ pub(super) enum TokenKind<'s> {
 pub(super) struct Token<'s> {
     pub at: usize,
     pub kind: TokenKind<'s>,
-    /// The text, or what follows a tag's name.
+    /// The token's content without delimiters and, for a tag, without its name.
     pub content: &'s str,
 }
 

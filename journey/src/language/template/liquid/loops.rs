@@ -85,7 +85,8 @@ impl<'a> Renderer<'a> {
         self.write("</tr>\n")
     }
 
-    /// Evaluates a loop's collection. A loop treats a string as one plain value, so the values in a joined link can no longer be encoded.
+    /// Evaluates a loop's collection. Looping over a string discards its fragments, so if it is a
+    /// URL, this records that its values can no longer be percent-encoded.
     fn collection(&mut self, each: &Loop) -> Result<Datum, String> {
         let mut datum = self.operand(&each.collection)?;
         if datum.link().is_some() {

@@ -1,4 +1,4 @@
-//! Finds the values that a text needs in any of its branches, without rendering it.
+//! Finds the values that a template needs in any of its branches, without rendering it.
 
 use super::condition::Condition;
 use super::tree::{Node, Operand, PathStep, Pipeline};
@@ -8,7 +8,8 @@ use crate::template::Template;
 use crate::value::Value;
 
 impl Template {
-    /// The values that the text needs but would not get. `lacks` names the part of a path that is unavailable, if any is.
+    /// The values that the template needs but would not get. `lacks` names the part of a path that
+    /// is unavailable, if any is.
     ///
     /// A value is not needed if it has an available default, or is only read in an `if` that tests whether it is set.
     pub fn unmet_needs(&self, lacks: &dyn Fn(&FactPath) -> Option<String>) -> Vec<String> {
@@ -27,7 +28,8 @@ impl Template {
     }
 }
 
-/// The unmet needs of the first alternative, unless another can take its place.
+/// Given the unavailable values of an expression and of each of its fallbacks, returns those of the
+/// expression, or nothing if a fallback has all that it needs.
 fn unless_any_is_met(mut alternatives: impl Iterator<Item = Vec<String>>) -> Vec<String> {
     let first = alternatives.next();
     first
@@ -94,7 +96,8 @@ impl Search<'_> {
         found
     }
 
-    /// Returns a condition's unmet needs, and adds the values whose presence the condition tests to `optional`.
+    /// Returns the unavailable values that a condition needs. Values that it only tests for
+    /// presence, as in `{% if vars.x %}`, are added to `optional` instead.
     fn condition(&self, condition: &Condition, optional: &mut Vec<String>) -> Vec<String> {
         match condition {
             Condition::Value(tested)

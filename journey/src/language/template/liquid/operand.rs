@@ -20,12 +20,13 @@ const BUILT_IN: [&str; 7] = [
     ROUND,
 ];
 
-/// The names in scope, and what the operands so far have read.
+/// The state of operand parsing: the variables in scope, and the expressions and filters found so
+/// far.
 #[derive(Default)]
 pub(super) struct Operands<'s> {
-    /// The variables that the text sets anywhere.
+    /// The variables that the template sets anywhere.
     pub declared: BTreeSet<&'s str>,
-    /// The variables that the text sets before this point.
+    /// The variables that the template sets before this point.
     pub assigned: BTreeSet<&'s str>,
     /// The variables of the enclosing loops, and those that the caller provides.
     pub bound: Vec<&'s str>,
@@ -67,7 +68,8 @@ impl Operands<'_> {
         parsed
     }
 
-    /// The content of `{{ … }}`. A valid placeholder keeps its meaning, whatever else the text contains.
+    /// Parses the content of `{{ … }}`. Anything that is also valid without Liquid keeps that
+    /// meaning, so adding a tag elsewhere in the template does not change its output.
     pub fn output(&mut self, source: &str) -> Result<Pipeline, String> {
         if source.is_empty() {
             return Err("is empty; name a value, as in `{{ customer.name }}`".to_owned());
@@ -197,7 +199,8 @@ impl Operands<'_> {
         if let Some((root, steps)) = segments(text) {
             return self.nested(|this| this.path(text, root, &steps));
         }
-        // Liquid would look up the variable of that name, while an expression would build a list.
+        // `[x]` is ambiguous: Liquid would look up the variable that `x` names, while CEL would
+        // build a list.
         if scan::bracketed(text, '[', ']')
             .is_some_and(|(inner, _)| !inner.is_empty() && scan::cut(inner, &[","]).is_none())
         {

@@ -43,8 +43,9 @@ struct Parser<'s> {
     loops: usize,
 }
 
-/// Parses a text in which the caller provides the variables `slots`. If `only_placeholders`, the text has no tags or
-/// whitespace control, and the caller deals with the merge tags of other products.
+/// Parses a template. `slots` names the variables that the caller provides. If `only_placeholders`
+/// is set, the template has no tags or whitespace control, and the caller checks for other
+/// products' merge tags.
 pub(in crate::language::template) fn parse<'s>(
     source: &'s str,
     slots: &[&'s str],
@@ -100,7 +101,7 @@ pub(in crate::language::template) fn parse<'s>(
     }
 }
 
-/// The first tag that a relay replaces, outside `raw`, comments and strings.
+/// The first merge tag that an SMTP relay fills in, ignoring `raw` blocks, comments and strings.
 pub(in crate::language::template) fn relay_tag(source: &str) -> Option<&str> {
     let tokens = lex::tokens(source, true).ok()?;
     let mut texts = tokens.iter().filter(|token| token.kind == TokenKind::Text);
@@ -112,7 +113,7 @@ pub(in crate::language::template) fn resembles_tag_name(text: &str) -> bool {
     let text = text.trim_start_matches('-').trim_start();
     let name = scan::name(text).map_or("", |(name, _)| name.trim_start_matches("end"));
     let known = BLOCKS.into_iter().chain(OTHER_TAGS).chain(["doc"]);
-    // Two edits turn a short name into another word, such as `now` into `raw`.
+    // Allow only one edit in a short name, or unrelated words would match, such as `now` and `raw`.
     let is_typo =
         |near: &str| name.len() > 3 || strsim::damerau_levenshtein(&name.to_lowercase(), near) <= 1;
     text.starts_with('#')
@@ -121,7 +122,8 @@ pub(in crate::language::template) fn resembles_tag_name(text: &str) -> bool {
 }
 
 impl<'s> Parser<'s> {
-    /// The nodes up to the next tag that divides or ends a block, and that tag.
+    /// Parses up to the next tag that divides or ends a block, such as `else` or `endif`. Returns
+    /// the nodes and that tag.
     fn nodes(&mut self) -> Result<(Vec<Node>, Option<Token<'s>>), Mistake> {
         let mut nodes = Vec::new();
         while let Some(token) = self.tokens.next() {
@@ -152,7 +154,8 @@ impl<'s> Parser<'s> {
         Ok((nodes, None))
     }
 
-    /// One section of a block, and the divider that follows it; `None` at the block's end.
+    /// Parses one section of a block. Also returns the tag that starts the next section, such as
+    /// `else`, or `None` if the block has ended.
     fn section(
         &mut self,
         open: Token<'s>,
@@ -402,7 +405,7 @@ fn variable(text: &str) -> Option<&str> {
         .then_some(name)
 }
 
-/// What to write instead of a tag with which other template languages express logic.
+/// Suggests a replacement for an unsupported tag, such as `include` or `elif`.
 fn unsupported_logic(tag: &str) -> Option<&'static str> {
     Some(match tag {
         "include" | "render" | "section" | "layout" | "extends" | "block" => {

@@ -1,4 +1,4 @@
-//! Runs the tags of a text within its limits.
+//! Renders a parsed Liquid template within its step and memory limits.
 
 use super::evaluate::{Datum, Fragment, Origin};
 use super::tree::{Node, Operand, Pipeline, Program};
@@ -11,17 +11,17 @@ use crate::value::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-/// The output of a text.
 pub(in crate::language::template) struct Rendered<'p> {
     pub fragments: Vec<Fragment>,
-    /// The missing values that stop the message.
+    /// The names of the missing values that prevent the message from being sent.
     pub missing: Vec<String>,
     /// The names that were printed with a blank value.
     pub empty: BTreeSet<&'p str>,
     /// A warning about the first ambiguous date that `date` left unchanged.
     pub date_warning: Option<String>,
     pub readings: Vec<Reading<'p>>,
-    /// The filter or expression that left a printed link with values that cannot be encoded.
+    /// The filter or expression that turned a printed URL into a plain string, so that its values
+    /// cannot be percent-encoded.
     pub flattened_by: Option<Rc<str>>,
 }
 
@@ -50,7 +50,7 @@ impl Variables<'_> {
     }
 }
 
-/// The output of the text, or of a capture.
+/// The output buffer of the template, or of a `capture` block.
 #[derive(Default)]
 struct Output {
     fragments: Vec<Fragment>,
@@ -63,15 +63,16 @@ pub(super) struct Renderer<'a> {
     pub base: &'a Base,
     pub scope: &'a Scope<'a>,
     pub variables: Variables<'a>,
-    /// The steps that are left.
+    /// The remaining budget of evaluation steps.
     pub steps: u64,
     pub budget: Budget,
     pub iterations: usize,
     /// Where each loop stopped, for `offset: continue`.
     pub offsets: BTreeMap<&'a str, i64>,
-    /// Missing values that a filter cannot do without. They stop the message even if nothing is printed.
+    /// Tracks the missing values that made a filter fail. They prevent the message from being sent,
+    /// even if the filter's result is never printed.
     pub blocking: Origin,
-    /// The expressions about the signal that chose the current branch.
+    /// The indexes of the expressions that read `signal` in the conditions around the current node.
     pub signal_tests: Vec<usize>,
     pub date_warning: Option<String>,
     cycles: BTreeMap<String, usize>,
@@ -82,7 +83,8 @@ pub(super) struct Renderer<'a> {
 }
 
 impl Program {
-    /// Renders the text. Each of the `slots` is a variable that is printed as the author's own text.
+    /// Renders the template. Each of the `slots` is a variable whose content is printed as trusted
+    /// markup, without escaping.
     pub fn render<'a>(
         &'a self,
         base: &'a Base,
@@ -195,7 +197,7 @@ impl<'a> Renderer<'a> {
         Ok(Flow::Next)
     }
 
-    /// Adds the author's text.
+    /// Appends literal text, which will not be escaped.
     pub fn write(&mut self, text: &str) -> Result<(), String> {
         self.charge(text.len() / BYTES_PER_STEP)?;
         match self.output.fragments.last_mut() {
@@ -210,7 +212,8 @@ impl<'a> Renderer<'a> {
         let size = |part: &Fragment| part.text().len() + part.overhead();
         self.budget.spend(printed.iter().map(size).sum())?;
         self.output.origin.add(&datum.origin);
-        // Whatever else is made from a link, such as its length or its Base64 form, is an ordinary value.
+        // Losing track of a URL's values matters only if the output still contains a URL. Other
+        // results, such as its length or its Base64 form, are safe to print.
         if let Some(cause) = self.output.origin.flattened_by.take()
             && printed.iter().any(|part| url::occurs_in(part.text()))
         {
@@ -322,7 +325,8 @@ impl<'a> Renderer<'a> {
         Ok(())
     }
 
-    /// `increment` prints the value before its step, and `decrement` the one after.
+    /// Runs `increment`, which prints the counter's old value, or `decrement`, which prints its new
+    /// value.
     fn count(&mut self, name: &'a str, step: i64) -> Result<(), String> {
         let before = match self
             .variables

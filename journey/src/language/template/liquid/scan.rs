@@ -1,7 +1,8 @@
 //! Finds separators in the content of a tag, outside its strings and brackets.
 
-/// The offsets of the characters outside strings and brackets, including the outermost brackets. Liquid's strings have no
-/// escapes, but those in a function's arguments belong to a journey expression and do.
+/// The offsets of the characters outside strings and brackets, including the outermost brackets
+/// themselves. Backslash escapes apply only to strings inside brackets, because those belong to CEL
+/// expressions; Liquid's own strings have no escapes.
 pub(super) fn outermost(text: &str) -> impl Iterator<Item = usize> {
     let (mut depth, mut quote, mut escaped) = (0_usize, None, false);
     text.char_indices().filter_map(move |(at, c)| {
@@ -22,8 +23,8 @@ pub(super) fn outermost(text: &str) -> impl Iterator<Item = usize> {
     })
 }
 
-/// Splits at the first separator, and returns it between the trimmed sides. A word must stand alone, and `|` is not a
-/// part of `||`.
+/// Splits at the first separator, and returns `(before, separator, after)` with both sides trimmed.
+/// A separator such as `or` matches only a whole word, and `|` does not match within `||`.
 pub(super) fn cut<'t>(
     text: &'t str,
     separators: &[&'static str],

@@ -1,4 +1,4 @@
-//! A parsed Liquid text.
+//! The syntax tree of a Liquid template.
 
 use super::condition::Condition;
 use super::evaluate::Fragment;
@@ -10,13 +10,14 @@ use std::collections::BTreeSet;
 #[derive(Debug)]
 pub(in crate::language::template) struct Program {
     pub(super) nodes: Vec<Node>,
-    /// Everything that the text reads from the journey. Operands refer to these by index.
+    /// The expressions through which the template reads the journey's data. Operands refer to them
+    /// by index.
     pub expressions: Vec<Expression>,
     /// The indexes of the expressions in conditions.
     pub tested: BTreeSet<usize>,
-    /// The text without its comments, and with each tag and output as a value.
+    /// The unevaluated template without its comments. Each tag and `{{ … }}` is a value fragment
+    /// that holds its own source.
     pub written: Vec<Fragment>,
-    /// The names of the filters that the template uses.
     pub filters: Vec<&'static str>,
 }
 
@@ -65,7 +66,8 @@ pub(super) struct Pipeline {
     pub source: String,
     pub input: Operand,
     pub calls: Vec<Call>,
-    /// Whether the pipeline is also a valid placeholder, and so prints lists as JSON and `5.0` as `5`.
+    /// Whether the pipeline is also valid without Liquid. If so, it keeps that syntax's formatting,
+    /// which prints lists as JSON and `5.0` as `5`.
     pub is_placeholder: bool,
 }
 
@@ -84,7 +86,7 @@ pub(super) enum Operand {
     Empty,
     Range(Box<[Operand; 2]>),
     Path(Box<Path>),
-    /// A journey expression, and the variables of the text that it reads.
+    /// An index into [`Program::expressions`], and the Liquid variables that the expression reads.
     Expression(usize, Vec<String>),
 }
 
@@ -93,9 +95,11 @@ pub(super) struct Path {
     pub source: String,
     pub root: String,
     pub steps: Vec<PathStep>,
-    /// Where to look if no variable is called `root`: expressions, each with the number of steps that it covers.
+    /// The lookups in the journey's data to try if no Liquid variable is named `root`. Each is an
+    /// index into [`Program::expressions`] and the number of `steps` that it resolves.
     pub globals: Vec<(usize, usize)>,
-    /// Whether a map without such a key has a `size` and a `first`. In a placeholder, they are missing.
+    /// Whether `.size` and `.first` are computed for a map that has no such key. False in a plain
+    /// placeholder, where they count as missing.
     pub measures_maps: bool,
 }
 

@@ -5,7 +5,7 @@ use crate::value::Value;
 use std::borrow::Cow;
 use std::cmp::Ordering;
 
-/// The size of the first node of a map, however few entries it has.
+/// The assumed minimum allocation of a map: one B-tree node, however few entries it holds.
 const MAP_BYTES: usize = 512;
 /// Numbers print without an exponent, so an extreme one has this many digits.
 const LONGEST_NUMBER: usize = 320;
@@ -19,7 +19,7 @@ pub(super) fn is_truthy(value: &Value) -> bool {
     !matches!(value, Value::Null | Value::Bool(false))
 }
 
-/// A value as the input of a text filter.
+/// Converts a value to a string, as Liquid's string filters do.
 pub(super) fn text(value: &Value) -> Cow<'_, str> {
     Cow::Owned(match value {
         Value::String(text) => return Cow::Borrowed(text),
@@ -53,7 +53,7 @@ pub(super) fn items(value: &Value) -> Vec<&Value> {
     items
 }
 
-/// An entry of a map, as loops see it.
+/// Converts a map entry to the `[key, value]` list that a loop receives.
 pub(super) fn pair((key, value): (&String, &Value)) -> Value {
     Value::List(vec![Value::String(key.clone()), value.clone()])
 }
@@ -67,7 +67,7 @@ pub(super) fn size(value: &Value) -> Option<usize> {
     }
 }
 
-/// The steps that it takes to copy a value.
+/// The cost of copying a value, in evaluation steps.
 pub(super) fn weight(value: &Value) -> usize {
     1 + match value {
         Value::String(text) => text.len() / BYTES_PER_STEP,
@@ -148,7 +148,7 @@ pub(super) fn leading_integer(value: &Value) -> Result<i64, String> {
 
 /// The order of two values of the same kind.
 pub(super) fn order(a: &Value, b: &Value) -> Option<Ordering> {
-    // The second part separates whole numbers that round to the same double.
+    // The `i128` breaks ties between large integers that round to the same double.
     let number = |value: &Value| match *value {
         Value::Int(whole) => Some((whole as f64, i128::from(whole))),
         Value::Double(number) => Some((number, number as i128)),

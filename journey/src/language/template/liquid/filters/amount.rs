@@ -69,7 +69,7 @@ fn with_symbol(sign: &str, digits: &str, code: &str, locale: Locale) -> String {
     }
 }
 
-/// The decimals of a currency in ISO 4217.
+/// The number of decimal places that ISO 4217 gives a currency.
 pub fn minor_digits(code: &str) -> u8 {
     match code {
         "BIF" | "CLP" | "DJF" | "GNF" | "ISK" | "JPY" | "KMF" | "KRW" | "PYG" | "RWF" | "UGX"
@@ -79,7 +79,7 @@ pub fn minor_digits(code: &str) -> u8 {
     }
 }
 
-/// A symbol that the reader cannot mistake for that of another currency, or else the code.
+/// The currency's symbol if it is unambiguous in this locale, and otherwise its ISO code.
 fn symbol(code: &str, locale: Locale) -> &str {
     match code {
         "EUR" => "€",

@@ -60,7 +60,8 @@ pub(super) fn date(a: &Arguments<'_>) -> Filtered {
     string(strftime(&time.to_zoned(zone), format, locale)?)
 }
 
-/// Formats a stored value that stands for a day, unless the format needs a time, a zone or a year that it lacks.
+/// Formats a calendar date, such as a birthday, without converting it to another time zone. Returns
+/// `None` if the input is not such a date, or the format needs a time, zone or year that it lacks.
 fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String> {
     let value = &a.input.value;
     let date = match value {
@@ -88,7 +89,7 @@ fn format_day(a: &Arguments<'_>, format: &str, locale: Locale) -> Option<String>
     print(day, 0).filter(|text| *text == changed)
 }
 
-/// Resolves the name of a format.
+/// Expands a named format, such as `short`, to its `%` codes.
 fn expand(format: &str, locale: Locale) -> Result<&str, String> {
     Ok(match format {
         // Use the ISO format for locales that count years in eras or have their own digits.
@@ -128,7 +129,8 @@ fn read(a: &Arguments<'_>, shown_in: &TimeZone) -> Option<Time> {
     {
         return Some(a.scope.now);
     }
-    // A time without an offset is in the journey's zone, but a date is the same day everywhere.
+    // A time without an offset is in the journey's zone. A plain date is read in the display zone,
+    // so that it does not shift to another day.
     let of_journey = a.base.formats.zone.as_ref().filter(|_| text.contains(':'));
     let number = reading::number(value);
     let time = Rules::Current.timestamp(

@@ -1,4 +1,5 @@
-//! Repeats a text filter's edit on the parts of its input, so that the values in a link are still encoded afterwards.
+//! Applies a string filter such as `replace` to the separate fragments of its input. This keeps
+//! track of which characters came from data, so that they can still be percent-encoded in a URL.
 
 use super::Arguments;
 use super::text::capitalize;
@@ -8,13 +9,14 @@ use crate::template::printed::{Printed, leaves};
 use crate::value::Value;
 use std::ops::Range;
 
-/// The most replacements that are traced in one call of a filter.
+/// The maximum number of replacements per filter call for which fragments are tracked.
 const MAX_EDITS: usize = 10_000;
 
 /// A range of the input, and what replaces it.
 type Edit = (Range<usize>, Fragment);
 
-/// The parts of a filter's result; `None` if it is a plain value, or its parts are unknown.
+/// Splits a filter's result into literal text and values. Returns `None` if it is a single plain
+/// value, or the split cannot be determined.
 pub(super) fn trace(filter: &str, a: &Arguments<'_>, result: &Value) -> Option<Vec<Fragment>> {
     let Value::String(result) = result else {
         return None;
@@ -48,7 +50,7 @@ pub(super) fn trace(filter: &str, a: &Arguments<'_>, result: &Value) -> Option<V
     (text == *result).then_some(parts)
 }
 
-/// Adds a part to a list that has neither empty parts nor two of the author's texts in a row.
+/// Appends a fragment, dropping it if it is empty and merging adjacent literal text.
 pub(super) fn push(parts: &mut Vec<Fragment>, part: Fragment) {
     match (parts.last_mut(), part) {
         (_, part) if part.text().is_empty() => {}
@@ -65,7 +67,8 @@ fn argument(a: &Arguments<'_>, at: usize) -> Fragment {
     }
 }
 
-/// What a filter replaces in its input, in order.
+/// The replacements that a filter makes in its input, in order; `None` if they cannot be
+/// determined.
 fn edits(filter: &str, a: &Arguments<'_>, result: &str) -> Option<Vec<Edit>> {
     let (text, old) = (a.input.text(), a.text(0));
     let written = |text: &str| Fragment::Text(text.to_owned());
@@ -138,7 +141,9 @@ fn splice(parts: Vec<Fragment>, edits: Vec<Edit>) -> Vec<Fragment> {
             }
             push(&mut spliced, with_text(&part, &std::mem::take(&mut piece)));
             push(&mut spliced, new);
-            // The rest of a URL that came as a value keeps its structure, although it now follows a parameter.
+            // The edit may have split a value that is a whole URL. Mark the remainder as URL
+            // syntax, so that a suffix such as `&x=1` is not encoded as part of the parameter
+            // before it.
             if let Fragment::Value(value) = &mut part
                 && !value.is_component
             {
@@ -152,8 +157,9 @@ fn splice(parts: Vec<Fragment>, edits: Vec<Edit>) -> Vec<Fragment> {
     spliced
 }
 
-/// Whether a replacement within a part belongs to that part. An author who replaces a character of a component by `+` or
-/// `%20` is encoding it.
+/// Whether the replacement `new` is merged into `part` instead of becoming a separate fragment. If
+/// the author replaces a character in a URL component with `+` or `%20`, that stays separate, so
+/// that it is not encoded a second time.
 fn becomes_part_of(new: &Fragment, part: &Fragment) -> bool {
     match (new, part) {
         _ if new.text().is_empty() => true,

@@ -59,7 +59,7 @@ pub(super) static FILTERS: &[Filter] = &[
     }),
 ];
 
-/// Items, each after the key that it is compared by.
+/// Pairs of a comparison key and its item.
 type Keyed<'v> = Vec<(&'v Value, &'v Value)>;
 
 pub(super) fn list(value: &Value) -> Result<&[Value], String> {

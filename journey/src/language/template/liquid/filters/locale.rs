@@ -4,7 +4,7 @@ use super::Arguments;
 use crate::template::language;
 use pure_rust_locales::{Locale as Id, locale_match};
 
-/// The main region of each language whose code is not also that of the region.
+/// The default region for each language whose code differs from the region's (unlike `de_DE`).
 const MAIN_REGIONS: &str = "af_ZA am_ET ar_EG be_BY bn_BD bs_BA ca_ES cs_CZ cy_GB da_DK el_GR en_US et_EE eu_ES fa_IR fil_PH \
     ga_IE gl_ES gu_IN he_IL hi_IN hy_AM ja_JP ka_GE kk_KZ km_KH kn_IN ko_KR ky_KG lb_LU lo_LA ml_IN mr_IN ms_MY my_MM nb_NO \
     ne_NP nn_NO pa_IN ps_AF pt_BR si_LK sl_SI sq_AL sr_RS sv_SE sw_KE ta_IN te_IN tl_PH uk_UA ur_PK vi_VN zh_CN zu_ZA";
@@ -41,7 +41,7 @@ conventions! {
 }
 
 impl Locale {
-    /// Liquid's own conventions.
+    /// US English, which standard Liquid always uses.
     pub const ENGLISH: Locale = Locale(Id::en_US);
 
     /// The locale of a filter's `language`, or else of the reader.

@@ -47,7 +47,7 @@ pub(super) static FILTERS: &[Filter] = &[
     filter("at_most", &["NUMBER"], |a| bound(a, Ordering::Greater)),
 ];
 
-/// Digits, and how many of them follow the decimal point.
+/// A decimal number as its digits and scale: 19.9 is `(199, 1)`.
 type Decimal = (i128, u32);
 
 /// Converts a value as Liquid does, where anything that is not a number counts as 0.

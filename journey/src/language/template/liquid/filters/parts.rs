@@ -1,4 +1,5 @@
-//! Tracks which parts of a filter's result are the author's text and which are values, so that values stay text.
+//! Tracks which parts of a filter's result are literal template text and which come from data, so
+//! that data is always escaped.
 
 use super::text::replace_newlines;
 use super::{Arguments, edits};
@@ -8,7 +9,8 @@ use crate::template::liquid::values::is_space;
 use crate::template::printed::{Encoded, Printed, escape_once};
 use crate::value::Value;
 
-/// A joined text with more parts is compacted, which keeps `append` cheap in a loop.
+/// A concatenation with more fragments than this is compacted, which keeps `append` cheap in a
+/// loop.
 const MAX_PARTS: usize = 32;
 
 /// Records what a filter does to the encoding of its input.
@@ -23,7 +25,8 @@ pub(in crate::language::template::liquid) fn note_encoding(filter: &str, encoded
     }
 }
 
-/// The parts of a filter's result, if they can be traced, and whether they print as one value.
+/// Splits a filter's result into literal text and values, if possible. Also returns whether these
+/// fragments are printed as a single value.
 pub(in crate::language::template::liquid) fn keep_parts(
     filter: &str,
     a: &Arguments<'_>,
@@ -62,8 +65,8 @@ fn has_markup(datum: &Datum) -> bool {
     !datum.is_joined && datum.fragments.iter().flatten().any(is_markup)
 }
 
-/// Joins two operands. Also returns whether they print as one value, which may be a whole URL; they do unless either has markup
-/// from a `capture`.
+/// Concatenates two operands. Also returns whether the result is printed as a single value, such as
+/// a URL. That is the case unless an operand contains markup from a `capture`.
 fn concatenate(sides: [&Datum; 2]) -> (Vec<Fragment>, bool) {
     let is_joined = !sides.into_iter().any(has_markup);
     let parts = sides.map(|side| match &side.fragments {
@@ -84,7 +87,7 @@ fn concatenate(sides: [&Datum; 2]) -> (Vec<Fragment>, bool) {
     (all, is_joined)
 }
 
-/// Merges the parts of a long text, up to its last URL parameter.
+/// If there are too many fragments, merges those before the last URL parameter into one.
 fn compact(parts: &[Fragment], encoded: Encoded) -> Vec<Fragment> {
     if parts.len() <= MAX_PARTS {
         return parts.to_vec();

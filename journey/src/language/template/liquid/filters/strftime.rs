@@ -7,7 +7,7 @@ use jiff::Zoned;
 const MAX_WIDTH: usize = 64;
 
 pub(super) fn strftime(time: &Zoned, format: &str, locale: Locale) -> Result<String, String> {
-    // Some languages inflect the month after a day.
+    // Some languages use a different form of the month's name when the date includes a day.
     let has_day = ["%d", "%-d", "%e", "%-e", "%_d"]
         .iter()
         .any(|day| format.contains(day));

@@ -99,7 +99,7 @@ pub(super) fn replace_newlines(text: &str, with: &str) -> String {
 
 pub(super) fn capitalize(text: &str) -> String {
     let (first, rest) = text.split_at(text.chars().next().map_or(0, char::len_utf8));
-    // Georgian has capitals only for words that are written entirely in them.
+    // Georgian uses capitals only in all-caps text, never for just the first letter.
     let first = match first.starts_with(|c: char| ('ა'..='ჿ').contains(&c)) {
         true => first.to_owned(),
         false => first.to_uppercase(),
@@ -201,7 +201,7 @@ fn remove_spans(mut text: &str, mut spans: Vec<(&str, &str)>) -> String {
                 text = rest;
                 continue;
             }
-            // No later span of this kind is closed either.
+            // The rest of the text has no such closing tag, so stop searching for it.
             spans.remove(n);
         }
         kept.push('<');
