@@ -85,7 +85,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(192))]
 
     #[test]
-    fn a_journey_with_slips_is_accepted_or_its_problems_are_reported(
+    fn a_journey_with_typos_is_accepted_or_its_problems_are_reported(
         slips in prop::collection::vec((0..COLOUR.len(), 0..8usize, 0..PIECES.len()), 1..4)
     ) {
         let mut text = COLOUR.to_owned();

@@ -204,7 +204,7 @@ mod tests {
     use super::ActionKind;
 
     #[test]
-    fn each_kind_is_found_by_its_word() {
+    fn each_kind_is_found_by_its_name() {
         for &kind in ActionKind::ALL {
             assert_eq!(ActionKind::named(kind.word()), Some(kind));
         }

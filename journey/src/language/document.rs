@@ -464,7 +464,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_knows_its_place() {
+    fn every_node_has_its_source_location() {
         let cases = [
             ("a: no", "{a@1:1 \"no\"@1:4}@1:1"),
             (

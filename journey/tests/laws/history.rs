@@ -7,7 +7,7 @@ use crate::{check, same};
 use sojourn_journey::value::Value;
 
 #[test]
-fn the_past_acts_on_a_live_run_only_when_it_is_woken() {
+fn an_import_affects_a_live_run_only_when_it_is_woken() {
     check(
         |random| {
             let mut scenario = Scenario::random(random, EVERYTHING, &["a"]);

@@ -89,7 +89,7 @@ fn the_result_of_an_awaited_action_is_a_fact() {
 }
 
 #[test]
-fn an_attempt_that_is_put_off_is_recorded_and_not_counted() {
+fn a_deferred_attempt_is_recorded_but_not_counted() {
     let world = check(
         SCORE,
         &[
@@ -269,7 +269,7 @@ stages:
 }
 
 #[test]
-fn an_execution_owes_no_more_than_its_limit() {
+fn pending_actions_are_limited_per_execution() {
     let journey = r#"
 journey: j
 entry: [{ on: a.start }]

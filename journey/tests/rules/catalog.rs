@@ -94,7 +94,7 @@ fn parts(shelf: &Shelf, customer: Option<&Customer>, what: &str) -> Vec<String> 
 }
 
 #[test]
-fn those_inside_stay_on_their_version_and_new_ones_enter_the_live_one() {
+fn active_runs_keep_their_version_and_new_runs_use_the_live_one() {
     let shelf = shelf(JourneyState::Active);
     assert_eq!(
         parts(&shelf, Some(&inside()), "a.up"),
@@ -135,7 +135,7 @@ fn a_deactivated_journey_is_closed_to_entry() {
 }
 
 #[test]
-fn without_a_live_version_those_inside_go_on_and_ended_ones_answer() {
+fn without_a_live_version_signals_still_reach_existing_runs() {
     let shelf = Shelf {
         live: None,
         ..shelf(JourneyState::Active)

@@ -27,7 +27,7 @@ stages:
 const ENTER: Step<'_> = ("0s", "a.start", "started one", "start one 1");
 
 #[test]
-fn an_attribute_wakes_the_execution_that_it_comes_to() {
+fn an_attribute_change_wakes_the_receiving_execution() {
     let cases: [&[Step<'_>]; 6] = [
         &[(
             "1h",

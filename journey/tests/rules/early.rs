@@ -91,7 +91,7 @@ fn an_early_fact_counts_for_only_one_run() {
 }
 
 #[test]
-fn a_fact_counts_for_the_instance_that_it_is_of() {
+fn an_early_fact_counts_only_for_its_own_instance() {
     let journey = PARCEL.replace("lookback", "instance_key: signal.data.order\nlookback");
     let money = |order: &str| format!(r#"Bank.Transfer.changed {{"state":"booked"{order}}}"#);
     let mut world = World::new(&[&journey]);
@@ -115,7 +115,7 @@ fn a_fact_counts_for_the_instance_that_it_is_of() {
 }
 
 #[test]
-fn of_early_facts_the_newest_counts_and_keeps_its_own_time() {
+fn the_newest_early_fact_wins_and_keeps_its_event_time() {
     let asked = r#"Bank.Transfer.changed {"state":"asked"}"#;
     let mut world = World::new(&[PARCEL]);
     world.step("0s", BOOKED);

@@ -9,7 +9,7 @@ use sojourn_journey::limits;
 const DEAL: &str = "Crm.Deal.updated";
 
 #[test]
-fn an_event_of_a_timer_concerns_no_other() {
+fn a_timer_event_does_not_affect_other_timers() {
     let mut world = World::new(&[&stage("    transitions: [{ to: end, after: 5d }]")]);
     world.step("0s", "a.start");
     let mut state = world.execution().clone();
@@ -52,7 +52,7 @@ fn an_override_is_followed_by_automatic_moves() {
 }
 
 #[test]
-fn an_outcome_is_a_slug_in_every_letter() {
+fn every_character_of_an_outcome_is_validated() {
     let mut world = World::new(&[&stage("    transitions: [{ to: end, on: a.end }]")]);
     world.step("0s", "a.start");
     for bad in ["1st", "a-b", "aB", "Ab", "_a", &"a".repeat(33)] {
@@ -69,7 +69,7 @@ fn an_outcome_is_a_slug_in_every_letter() {
 }
 
 #[test]
-fn an_unknown_stage_is_answered_with_twenty_that_there_are() {
+fn the_error_for_an_unknown_stage_lists_twenty_stages() {
     for (count, more) in [(19, false), (20, false), (21, true)] {
         let stages: String = (0..count - 1)
             .map(|n| {
@@ -90,7 +90,7 @@ fn an_unknown_stage_is_answered_with_twenty_that_there_are() {
 }
 
 #[test]
-fn a_value_and_all_of_them_may_be_as_large_as_their_limits() {
+fn facts_may_reach_their_individual_and_total_size_limits() {
     let names: Vec<String> = (0..20).map(|n| format!("Crm.Deal.f{n} == 1")).collect();
     let condition = names.join(" || ");
     let journey = stage(&format!(
@@ -178,7 +178,7 @@ fn actions_may_be_as_large_as_their_limits() {
 }
 
 #[test]
-fn the_latest_failed_actions_are_kept_as_many_as_may_be() {
+fn the_latest_failed_actions_are_kept_up_to_the_limit() {
     let mut world = World::new(&[AGAIN]);
     world.step("0s", "a.start");
     for n in 1..=limits::FAILED_ACTIONS {
@@ -241,7 +241,7 @@ fn deadline_at_field() -> String {
 }
 
 #[test]
-fn a_deadline_at_a_field_comes_once_also_when_something_is_known_that_very_moment() {
+fn a_field_deadline_fires_once_even_if_data_changes_at_that_instant() {
     let journey = deadline_at_field().replace("escalate: [{ log: { text: late } }]", "move: two");
     let mut world = World::new(&[&journey]);
     world.step("0s", "a.start");
@@ -298,7 +298,7 @@ fn signals_wait_up_to_their_limit_of_bytes() {
 }
 
 #[test]
-fn when_all_that_waited_is_taken_conditions_are_tried() {
+fn conditions_are_evaluated_once_the_queue_is_empty() {
     let journey = stage("    transitions: [{ to: two, when: 'Crm.Deal.Won == true' }]");
     let mut world = World::new(&[&journey]);
     world.step("0s", "a.start");
@@ -311,7 +311,7 @@ fn when_all_that_waited_is_taken_conditions_are_tried() {
 }
 
 #[test]
-fn a_whole_sequence_is_tried_again_by_a_signal_of_its_last_type() {
+fn a_completed_sequence_is_reevaluated_on_its_last_signal_type() {
     let journey = stage(
         "    transitions: [{ to: end, sequence: [a.p, a.q], when: 'Crm.Deal.Won == signal.data.won' }]",
     );
@@ -366,7 +366,7 @@ fn a_fact_may_lie_deep_in_the_data() {
 }
 
 #[test]
-fn a_past_time_of_a_field_comes_once_and_its_condition_may_hold_later() {
+fn a_past_field_time_fires_once_and_its_condition_may_hold_later() {
     let triggers = [
         "at: Crm.Deal.Due",
         "after: { field: Crm.Deal.Due }",
@@ -420,7 +420,7 @@ fn after_a_move_by_time_conditions_are_tried() {
 }
 
 #[test]
-fn a_repeat_does_not_set_a_circle_going_again() {
+fn a_repeat_does_not_restart_a_loop() {
     let journey = stage(
         "    repeat: [{ every: 1d, do: [{ log: { text: hi } }] }]\n    transitions: [{ to: two, when: 'Crm.Deal.Won == true' }]",
     )

@@ -104,7 +104,7 @@ fn a_new_key_is_the_number_of_the_retry_and_stays_for_its_attempts() {
 }
 
 #[test]
-fn a_skipped_action_is_settled_and_the_incident_with_the_last_of_them() {
+fn skipping_the_last_failed_action_resolves_the_incident() {
     check(
         SCORE,
         &[
@@ -234,7 +234,7 @@ stages:
 }
 
 #[test]
-fn the_result_of_an_earlier_visit_does_not_cover_that_of_a_later_one() {
+fn a_result_from_an_earlier_visit_does_not_replace_a_later_one() {
     let mut world = failed_once();
     world.step("2m", "a.again");
     let (_, events) = world.step("3m", "skip score");

@@ -99,7 +99,7 @@ fn a_period_is_measured_from_the_latest_event_time() {
 }
 
 #[test]
-fn an_entry_rule_can_ask() {
+fn an_entry_rule_can_use_happened() {
     let text = journey("", "on: a.go").replace(
         "{ on: a.start }",
         "{ on: a.start, when: '!happened(a.bought)' }",
@@ -134,7 +134,7 @@ fn text_that_only_looks_like_a_call_is_left_alone() {
 }
 
 #[test]
-fn a_saved_template_cannot_ask() {
+fn a_saved_template_cannot_use_happened() {
     let refused = Template::parse("{{ happened(a.b) }}").expect_err("not in a journey");
     assert!(refused.message.contains("pass its result in `with`"));
 }

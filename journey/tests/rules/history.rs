@@ -535,7 +535,7 @@ proptest! {
     /// A held execution queues all of the customer's rows, so none of them can start another run.
     /// Re-entry is disabled so that the simulation agrees.
     #[test]
-    fn so_does_an_import_into_a_held_execution(rows in rows(), later in 0..400u32) {
+    fn an_import_into_a_held_run_matches_a_simulation(rows in rows(), later in 0..400u32) {
         let once = EVERYTHING.replace("mode: after_exit, wait: 2d", "mode: never");
         compare(&once, &rows, later, true);
     }

@@ -157,7 +157,7 @@ fn a_failed_action_is_seen_again_when_a_later_incident_is_over() {
 }
 
 #[test]
-fn while_a_replica_does_not_know_the_event_none_is_decided() {
+fn no_event_is_produced_that_an_older_replica_cannot_read() {
     let world = begun();
     let customer = world.simulation.customer(&key()).expect("a customer");
     let compiled = compile(ADULT);

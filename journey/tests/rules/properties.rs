@@ -238,7 +238,7 @@ proptest! {
     /// An action's incident always refers to an action that has failed, is being retried manually
     /// or keeps failing. Pending and failed actions have unique numbers and keys.
     #[test]
-    fn an_incident_of_an_action_belongs_to_one(steps in steps()) {
+    fn an_action_incident_refers_to_a_failing_action(steps in steps()) {
         let world = run(&steps);
         for end in world.simulation.executions() {
             for state in states(&world, &Key::of(end)) {

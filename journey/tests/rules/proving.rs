@@ -117,7 +117,7 @@ fn a_trial_says_what_can_come_next() {
 }
 
 #[test]
-fn a_step_that_cannot_be_made_ends_its_test_with_its_place() {
+fn an_invalid_step_ends_its_test_and_reports_its_location() {
     let compiled = compile(COLOUR);
     let steps = "
       - signal: web.form.submitted

@@ -5,7 +5,7 @@ use crate::time::stage;
 use sojourn_journey::time::Time;
 
 #[test]
-fn a_repeat_fires_in_its_rhythm_at_most_so_often() {
+fn a_repeat_fires_on_schedule_up_to_its_limit() {
     let journey = stage(
         "    repeat: [{ every: 3d, at_most: 3, do: [{ log: { text: again } }] }]\n    transitions: [{ to: end, on: a.up }]",
     );
@@ -66,7 +66,7 @@ fn a_repeat_that_missed_rounds_fires_once_and_keeps_its_schedule() {
 }
 
 #[test]
-fn a_repeat_by_the_calendar_counts_from_its_begin() {
+fn a_calendar_repeat_counts_from_the_start_of_the_visit() {
     // (interval, start of the visit, expected firing times)
     let cases: [(&str, &str, &[&str]); 4] = [
         (

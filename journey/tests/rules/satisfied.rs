@@ -66,7 +66,7 @@ fn an_absence_that_its_signal_ended_stays_ended() {
 }
 
 #[test]
-fn a_time_that_is_put_off_has_not_come() {
+fn a_postponed_time_trigger_is_no_longer_satisfied() {
     let journey =
         stage("    transitions: [{ to: end, at: Crm.Visit.begins, when: Crm.Visit.sure }]");
     let mut world = World::new(&[&journey]);

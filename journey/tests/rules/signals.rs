@@ -303,7 +303,7 @@ stages:
 "#;
 
 #[test]
-fn a_pattern_of_all_opens_in_any_order_within_its_time() {
+fn an_all_pattern_fires_in_any_order_within_its_window() {
     let enter = ("0s", "a.start", "started one", "start one 1");
     check(
         PATTERNS,
@@ -358,7 +358,7 @@ fn a_pattern_of_all_opens_in_any_order_within_its_time() {
 }
 
 #[test]
-fn a_sequence_opens_in_order_only() {
+fn a_sequence_fires_only_in_order() {
     check(
         PATTERNS,
         &[
@@ -378,7 +378,7 @@ fn a_sequence_opens_in_order_only() {
 }
 
 #[test]
-fn a_whole_pattern_opens_when_its_condition_comes_to_hold() {
+fn a_completed_pattern_fires_when_its_condition_becomes_true() {
     let journey = |trigger: &str, when: &str| {
         format!(
             "journey: j\nentry: [{{ on: a.start }}]\nstages:\n  - stage: one\n    transitions:\n      - {{ to: end, {trigger}: [p.a, p.b], within: 1d, when: '{when}', keep: {{ by: signal.data.by }} }}\n  - {{ stage: end, end: done }}\n"

@@ -327,7 +327,7 @@ fn a_signal_is_checked_field_by_field() {
 }
 
 #[test]
-fn a_span_in_the_table_is_what_it_says() {
+fn the_test_helpers_agree_on_durations() {
     assert_eq!(at("1d"), Time(START).plus(after("24h")));
 }
 

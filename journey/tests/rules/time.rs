@@ -12,7 +12,7 @@ pub fn stage(inside: &str) -> String {
 }
 
 #[test]
-fn a_delay_opens_after_its_time_and_leaving_cancels_it() {
+fn a_delay_fires_when_due_and_leaving_cancels_it() {
     let journey = stage("    transitions: [{ to: end, after: 11d }, { to: two, on: a.up }]");
     check(
         &journey,
@@ -148,7 +148,7 @@ fn a_journey_has_a_time_zone() {
 }
 
 #[test]
-fn a_delay_whose_time_has_come_opens_as_soon_as_its_condition_holds() {
+fn an_elapsed_delay_fires_as_soon_as_its_condition_holds() {
     let journey = format!(
         "{HEAD}variables: {{ ok: {{ type: bool, from: signal.data.ok }} }}\nstages:\n  - stage: one\n    transitions: [{{ to: end, after: 1d, when: vars.ok }}]\n  - stage: end\n    end: done\n"
     );
@@ -181,7 +181,7 @@ fn a_delay_whose_time_has_come_opens_as_soon_as_its_condition_holds() {
 }
 
 #[test]
-fn absence_opens_when_the_signal_stays_away() {
+fn absence_fires_if_the_signal_does_not_arrive() {
     let journey = stage(
         "    transitions: [{ to: end, absent: m.opened, within: 3d, where: 'signal.data.mail == 1' }, { to: two, on: a.up }]",
     );
@@ -413,7 +413,7 @@ fn a_time_that_the_first_signal_gives_is_armed_once_and_stays() {
 }
 
 #[test]
-fn a_deadline_may_stand_at_a_field() {
+fn a_deadline_can_be_read_from_a_field() {
     let journey = stage(
         "    deadline: { after: { field: Crm.Deal.Due, offset: -1d }, move: two }\n    transitions: [{ to: end, on: a.up }]",
     );
@@ -438,7 +438,7 @@ fn a_deadline_may_stand_at_a_field() {
 }
 
 #[test]
-fn an_absence_is_settled_once_whatever_becomes_of_its_time() {
+fn a_cancelled_absence_stays_cancelled_when_its_time_changes() {
     let journey = stage(
         "    transitions: [{ to: end, absent: m.opened, within: { field: vars.due } }, { to: two, on: a.up }]",
     )
@@ -511,7 +511,7 @@ fn an_absence_is_settled_once_whatever_becomes_of_its_time() {
 }
 
 #[test]
-fn the_goal_goes_by_when_things_occurred() {
+fn the_goal_window_uses_event_time() {
     let journey = stage("    transitions: [{ to: two, on: a.up }, { to: end, on: a.end }]")
         .replace("stages:", "goal: { stage: two, within: 1h }\nstages:");
     // (entry signal, signal that reaches the goal, expected event). `at=` backdates a signal.
@@ -537,7 +537,7 @@ fn the_goal_goes_by_when_things_occurred() {
 }
 
 #[test]
-fn expressions_take_lengths_and_offsets_as_cel_has_them() {
+fn expressions_accept_cel_durations_and_offsets() {
     // The clock starts at 2026-01-05T08:00Z.
     for (way, due) in [
         (

@@ -99,7 +99,7 @@ fn json_is_read_as_yaml_is() {
 }
 
 #[test]
-fn no_is_a_text() {
+fn an_unquoted_no_is_a_string() {
     let text = "journey: no\ntitle: off\nentry: [{ on: a.b }]\nstages: [{ stage: yes, end: on }]";
     let compiled = checked(text).compiled;
     assert_eq!(

@@ -151,7 +151,7 @@ mod tests {
     use super::{Joined, parts};
 
     #[test]
-    fn a_condition_falls_into_its_parts() {
+    fn a_condition_splits_at_its_outermost_operator() {
         let cases: &[(&str, Joined, &[&str])] = &[
             ("a == 1", Joined::All, &["a == 1"]),
             ("a == 1 && b", Joined::All, &["a == 1", "b"]),

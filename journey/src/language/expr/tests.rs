@@ -485,7 +485,7 @@ fn a_condition_is_shown_in_its_parts() {
 }
 
 #[test]
-fn mentions_are_the_facts() {
+fn mentions_lists_the_facts_that_are_read() {
     let expression = Expression::parse(
         "Books.Invoice.Status == \"Paid\" && has(Desk.T[\"Due Date\"]) && A.B.lines[0].n > 1 && A.B.name.contains(\"x\") \
          && vars.amount > 1 && [1].any(x, x.y == Z.z) && lonely == 1",
@@ -530,7 +530,7 @@ fn mentions_are_the_facts() {
 }
 
 #[test]
-fn operators_of_other_languages_are_answered_with_ours() {
+fn errors_suggest_the_cel_spelling_of_an_operator() {
     for (text, ours) in [
         ("a.b and a.c", "`and` is written `&&`"),
         ("a.b == 1 or a.c", "`or` is written `||`"),

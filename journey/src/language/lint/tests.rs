@@ -40,7 +40,7 @@ fn expect(cases: &[(&str, &[&str])]) {
 const ENTRY: &str = "entry: [{ on: a.b }]\n";
 
 #[test]
-fn where_executions_come_and_stay() {
+fn unreachable_stages_and_dead_ends_are_reported() {
     let with = |text: &str| format!("{ENTRY}{text}");
     let cases: Vec<(String, &[&str])> = vec![
         (with("stages: [{ stage: x, end: done }]"), &[]),
@@ -385,7 +385,7 @@ fn reading_an_unavailable_signal_is_reported() {
 }
 
 #[test]
-fn a_condition_beside_on_is_of_the_moment() {
+fn lint_warns_if_a_signal_may_arrive_before_its_condition_holds() {
     const LOST: &str = "6:stages[0].transitions[0].when this condition is evaluated only when";
     let with = |ways: &str| {
         format!(

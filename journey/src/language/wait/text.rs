@@ -143,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lengths_of_expressions_may_have_decimals_and_small_units() {
+    fn durations_in_expressions_accept_decimals_and_small_units() {
         let cases: &[(&str, Result<i64, &str>)] = &[
             ("1.5s", Ok(1_500_000)),
             ("100ms", Ok(100_000)),
