@@ -66,8 +66,8 @@ impl Store {
     /// Records an error of [`TableFile::verify`] as [damage](Store::damage), unless the file has been compacted away since
     /// it was listed.
     ///
-    /// # Errors Returns `error` if it does not indicate damage, for example if the process has too
-    /// many open files.
+    /// # Errors
+    /// Returns `error` if it does not indicate damage, for example if too many files are open.
     pub fn verification_failed(&self, file: &TableFile, error: io::Error) -> io::Result<()> {
         if !self.table_files().contains(file) {
             return Ok(());
