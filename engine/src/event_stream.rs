@@ -63,7 +63,8 @@ fn complete_since(shard: &ShardContext) -> i64 {
     shard.env.clock.now().0.saturating_sub(kept)
 }
 
-/// The first entries of the index from a position on, and the last log index that has been applied.
+/// Lists up to `limit` of a workspace's streamed decisions from a position on. Also returns the
+/// last applied log index.
 fn entries(
     shard: &ShardContext,
     workspace: &str,
@@ -169,7 +170,8 @@ fn change(
     };
     let mut decisions = decisions_at(shard, customer, index)?;
     decisions.retain(|decision| decision.workspace == request.workspace);
-    // An erasure leaves the earlier decisions of its own log entry in place.
+    // History is deleted only before the erasure's log entry. Skip the decisions that precede the
+    // erasure within that entry too.
     if let Some(last) = decisions.iter().rposition(|d| d.erasure().is_some()) {
         decisions.drain(..=last);
         change.erased = true;
@@ -198,7 +200,8 @@ fn change(
     Ok(change)
 }
 
-/// Finds the log index at which each merged customer was frozen. They have no later events on this shard.
+/// For each merge, finds the log index at which the merged record was frozen. That record has no
+/// events after it.
 ///
 /// # Errors
 /// The history cannot be read.

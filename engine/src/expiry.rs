@@ -1,4 +1,4 @@
-//! Expires a workspace's history by age, also for active customers.
+//! Deletes history that is older than a workspace's retention period, even for active customers.
 //!
 //! The shard's owner finds the records that are due, and each customer decides a [`plan`]. That decision carries the whole
 //! record, because the decisions that led to it are about to be deleted. Every replica then trims its own history.
@@ -74,7 +74,7 @@ pub(crate) fn boundary(
 pub struct Plan {
     /// The record afterwards.
     pub record: CustomerState,
-    /// How many signals stop counting.
+    /// How many signals expire.
     pub signals: u64,
     /// How many ended executions are deleted.
     pub executions: u64,
@@ -82,8 +82,9 @@ pub struct Plan {
 
 /// Plans the expiry of what a committed record stored before `cutoff`; `None` if nothing would change. Blocks.
 ///
-/// An execution keeps its timeline while it is unsettled, or has a later event. An execution that has moved to another
-/// record keeps its timeline until it is listed in `released`.
+/// An execution keeps its timeline if it is active, has unfinished actions or has an event after
+/// the cutoff. An execution that has moved to another record keeps its timeline until it is listed
+/// in `released`.
 ///
 /// # Errors
 /// The history cannot be read.
@@ -153,7 +154,7 @@ pub fn plan(
     }))
 }
 
-/// Adds the executions that a decision changes or adopts.
+/// Collects the IDs of the executions that a decision changes or takes over in a merge.
 fn add_executions(decision: &Decision, to: &mut BTreeSet<ExecutionId>) -> Result<(), Unreadable> {
     let changed = decision.parts.iter().filter(|part| !part.events.is_empty());
     to.extend(changed.map(|part| decision.execution_id(part)));

@@ -21,10 +21,10 @@ use prost::Message;
 use sojourn_proto::v1::{self, ExportTable};
 use std::ops::Bound;
 
-/// Customers that are looked up under one lock.
+/// How many customers are copied each time the shard's lock is held.
 const CUSTOMERS_PER_LOCK: usize = 256;
 
-/// Returns the next rows of a shard. `is_time_up` is asked between customers.
+/// Returns the next rows of a shard. `is_time_up` is checked between customers.
 ///
 /// # Errors
 /// The history cannot be read.
@@ -79,9 +79,9 @@ struct Page<'a> {
     request: &'a v1::ListShardRowsRequest,
     selection: &'a v1::ExportSelection,
     window: v1::ExportWindow,
-    /// Earlier pages had the rows before this place.
+    /// The cursor at which this page starts. Earlier rows were on previous pages.
     from: v1::ExportPlace,
-    /// The place of the next row.
+    /// The cursor of the next row.
     place: v1::ExportPlace,
     bytes: usize,
     response: v1::ListShardRowsResponse,
@@ -92,7 +92,7 @@ impl Page<'_> {
         self.response.next.is_some()
     }
 
-    /// Starts the rows of a decision.
+    /// Moves the cursor to the first row of the decision at this log position.
     fn begin(&mut self, index: u64, sub: u32) {
         (self.place.index, self.place.sub, self.place.row) = (index, sub, 0);
     }
@@ -166,7 +166,8 @@ impl Page<'_> {
         })
     }
 
-    /// Whether the hash may have decisions of the workspace within the window.
+    /// Whether a customer with this hash may have decisions in the exported workspace and log
+    /// range.
     fn has_news(&self, replica: &impl Replica, hash: u64, slot: &Slot) -> Result<bool, ReadError> {
         let workspace = &self.request.workspace;
         // Only a full export unpacks the customer. An incremental export checks history instead, where most customers have

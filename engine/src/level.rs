@@ -12,7 +12,8 @@ use tokio::sync::watch;
 pub struct ClusterLevel {
     catalog: watch::Receiver<Arc<ClusterState>>,
     reached: watch::Sender<u32>,
-    /// The highest level at which a feature was found available. It saves every decision a dozen locks.
+    /// A cache of the level, which lets [`Self::has`] succeed without locking. Each decision checks
+    /// about a dozen features.
     seen: Arc<AtomicU32>,
 }
 
@@ -33,7 +34,6 @@ impl ClusterLevel {
         fixed
     }
 
-    /// The current level.
     pub fn get(&self) -> u32 {
         // Read the catalog directly, so that the level is never behind a change that depends on it.
         let stored = self.catalog.borrow().level;

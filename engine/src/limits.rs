@@ -10,10 +10,11 @@ pub const IN_FLIGHT_NODE: usize = 8_192;
 pub const IN_FLIGHT_SHARD: usize = 1_024;
 /// The maximum number of inputs in flight per customer.
 pub const IN_FLIGHT_CUSTOMER: usize = 64;
-/// The maximum number of awake customers per node. Beyond this, the least recently used are passivated. A customer with one
-/// execution takes about 15 KB, half of it for the actor. At most half of them may be newcomers (see `actors::arrivals`).
+/// The maximum number of awake customers per node. Beyond this, the least recently used are
+/// passivated. A customer with one execution takes about 15 KB, half of it for the actor. At most
+/// half of them may be customers with only one signal (see `actors::arrivals`).
 pub const AWAKE_CUSTOMERS: usize = 25_000;
-/// How long an actor may be idle.
+/// How long a customer may be idle before it is passivated and packed.
 pub const IDLE: Duration = Duration::from_secs(30);
 /// The default deadline of a request.
 pub const DEADLINE: Duration = Duration::from_secs(5);
@@ -33,7 +34,7 @@ pub const UNMATCHED_DAYS: u32 = 30;
 pub const STREAM_KEPT: Span = Span::from_seconds(30 * 86_400);
 /// The size at which one shard's page of an event stream is full.
 pub const STREAM_PAGE_BYTES: usize = 512 << 10;
-/// The newest signals that concerned no execution, kept in memory for each shard.
+/// How many recent signals that reached no execution each shard keeps in memory.
 pub const NO_MATCH_SAMPLE: usize = 32;
 /// The maximum number of evictions that a shard starts at once.
 pub const LEAVING: usize = 64;
@@ -45,13 +46,16 @@ pub const TRACE_TYPES: usize = 4_096;
 pub const WHOLE_TRACE: usize = TRACE_EVENTS - TRACE_EVENTS / 8;
 /// The longest value of a property that reports show in full.
 pub const PROPERTY_BYTES: usize = 1_024;
-/// Bytes of a record's decisions that an email report sets aside before it decodes them.
+/// How many bytes of a customer's decisions an email report buffers undecoded, in case it never
+/// needs to decode them.
 pub const DEFERRED_DECISION_BYTES: usize = 1 << 20;
-/// The size at which a page of traces is full.
+/// The size at which one shard's page of report data is full.
 pub const TRACE_PAGE_BYTES: usize = 2 << 20;
-/// Decisions that a shard remembers per workspace for reports. A reader that falls further behind starts again.
+/// How many recent changes a shard remembers per workspace for incremental reports. A report that
+/// falls further behind rereads all customers.
 pub const JOURNAL_CHANGES: usize = 1 << 18;
-/// How long a workspace's journal and cached paths are kept after the last report. A daily report keeps them.
+/// How long a workspace's list of changes and cached paths are kept after the last report. This is
+/// over a day, so that a daily report stays incremental.
 pub const JOURNAL_IDLE: Duration = Duration::from_secs(26 * 3_600);
 /// How long a backup may pause a shard's merges.
 pub const MERGE_PAUSE: Duration = Duration::from_secs(10);
@@ -60,21 +64,23 @@ pub const BATCH_EXECUTIONS: u64 = 1_000_000;
 /// The maximum size of all batch lists of one shard, which share a chunk of its checkpoint: 2 million executions, or 6.4
 /// million members.
 pub const BATCH_SHARD_BYTES: usize = 58_000_000;
-/// The finished batches that are kept for each workspace.
+/// How many finished batches are kept for each workspace.
 pub const BATCHES_KEPT: usize = 100;
-/// The finished batches that are kept for all workspaces together.
+/// How many finished batches are kept across all workspaces.
 pub const BATCHES_KEPT_IN_CLUSTER: usize = 500;
 /// The length at which the reason for a batch's result is cut off.
 pub const BATCH_REASON_BYTES: usize = 400;
-/// How many of its most frequent reasons a batch shows.
+/// How many of the most common reasons for skipped or refused items a batch shows.
 pub const BATCH_REASONS_SHOWN: usize = 10;
-/// How long a merge may wait before that is a health problem.
+/// How long a merge may stay unfinished before it is reported as a health problem.
 pub const MERGE_STUCK: Duration = Duration::from_secs(30);
-/// How long an adopting customer waits for the result of an attempt that began before the merge.
+/// After a merge, how long to wait for the result of an action attempt that was already running
+/// before trying again.
 pub const ADOPTED_ATTEMPT_WAIT: Span = Span::from_seconds(5 * 60);
-/// The most recent messages that a merge carries over for caps.
+/// How many of a customer's recent messages a merge carries over for frequency caps.
 pub const ADOPTED_MESSAGES: usize = 1_000;
-/// The most messages per channel that a customer's record keeps for caps. Beyond that, they are counted from history.
+/// The most messages per channel that a customer's record keeps for frequency caps. Beyond that,
+/// they are counted from history.
 pub const LOGGED_SENDS: usize = 128;
 /// The most channels for which a customer's record keeps recent messages.
 pub const LOGGED_CHANNELS: usize = 16;

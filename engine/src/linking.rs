@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A request to one record.
+/// A request to one specific record, such as a step of a merge.
 pub use sojourn_proto::stored::record_request::Step;
 
 /// The reply to a signal that cannot be decided until a merge has finished. Nothing was recorded.
@@ -48,11 +48,12 @@ pub trait Records: Send + Sync {
 /// The routing node's instructions for a signal in a workspace that links identifiers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Routing {
-    /// Only look up the signal's receipt.
+    /// Only check whether this record has already processed the signal, without deciding it.
     pub receipt_only: bool,
     /// The signal's identifiers that could not be linked. The customer must own all the others.
     pub conflicts: Vec<Conflict>,
-    /// The identifier that was just claimed for this record. The customer adopts it first, and must then own it.
+    /// A new identifier that the router has just reserved for this customer. The customer merges it
+    /// in before deciding the signal.
     pub claim: Option<claim::Claim>,
 }
 
@@ -61,11 +62,11 @@ pub struct Routing {
 pub enum Answer {
     /// The record is frozen, or is not ready for another reason. Ask again later.
     Busy,
-    /// The step was taken earlier.
+    /// The step had already been applied, or was unnecessary.
     Yes,
-    /// The step will never be taken, or there is no such receipt.
+    /// The step is rejected for good or, for a lookup, nothing was found.
     No,
-    /// Ask this record instead.
+    /// The customer or execution was merged into the record with this key. Ask there instead.
     Pointer(Identifier),
     /// The record is a customer. An identifier without a record is an empty customer at revision 0.
     Customer(route::Resolved),
@@ -76,15 +77,15 @@ pub enum Answer {
     Refused(String),
     /// A batch does not apply to the execution, for this reason.
     Skipped(String),
-    /// The request was decided just now, or has a receipt.
+    /// The request produced a decision, either now or in an earlier attempt.
     Done,
     /// A page of the record's signals.
     Past(PastPage),
-    /// The receipt for a repetition of a signal, if the record has that signal.
+    /// The receipt for a duplicate signal, if this record has the original.
     FirstCopy(Option<Box<Receipt>>),
 }
 
-/// Randomised pauses that double up to a limit, so that competing merges stop colliding.
+/// Exponential backoff with jitter, so that competing merges stop colliding.
 pub struct Pauses {
     next: Duration,
     longest: Duration,
@@ -97,7 +98,7 @@ impl Pauses {
         Pauses { next, longest }
     }
 
-    /// Waits for the next pause.
+    /// Sleeps for the current delay, and doubles it.
     pub async fn wait(&mut self) {
         let percent = 50 + (Rng.draw() % 100) as u32;
         tokio::time::sleep(self.next * percent / 100).await;

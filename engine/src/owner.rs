@@ -72,7 +72,8 @@ pub struct Shard {
     open: watch::Sender<bool>,
     /// The epoch of the last leadership in this process.
     last_epoch: Mutex<u64>,
-    /// The last discard that this replica finished in each scope: its revision and the number of messages.
+    /// For each sending pause whose waiting messages this replica has discarded, the pause's
+    /// revision and the number of messages.
     discards: Mutex<BTreeMap<String, (u64, u64)>>,
 }
 
@@ -138,7 +139,7 @@ impl Shard {
         })
     }
 
-    /// Whether this node owns the shard and decides.
+    /// Watches whether this node owns the shard and accepts requests.
     pub fn open(&self) -> watch::Receiver<bool> {
         self.open.subscribe()
     }
@@ -153,7 +154,8 @@ impl Shard {
         self.context.no_matches()
     }
 
-    /// The view for queries: the one that decisions use on the owner, and the newest one elsewhere.
+    /// The catalog view for queries: the one that decisions use on the owner, and the newest one
+    /// elsewhere.
     pub fn view(&self) -> Arc<View> {
         if *self.open.borrow() {
             self.context.view()
@@ -177,7 +179,8 @@ impl Shard {
         })
     }
 
-    /// Follows the group's role until it closes or the node stops.
+    /// Starts and ends leaderships as this node's Raft role changes, until the group closes or the
+    /// node stops.
     pub async fn run(self: Arc<Self>, stop: CancellationToken) {
         let mut role = self.group.role();
         let mut may_own = self.may_own.clone();
@@ -350,8 +353,9 @@ impl Shard {
         actor.get_status() >= ActorStatus::Stopping
     }
 
-    /// Returns an unused epoch. It is after the shard's last `at`, which covers applied decisions, and after this process's
-    /// previous epoch, which covers pending ones. An earlier process's decisions precede the barrier that made this node the
+    /// Returns an epoch that no earlier leadership's decision can have. It is later than the
+    /// shard's last applied decision, and than this process's previous epoch, whose decisions may
+    /// be pending. Decisions of an earlier process were all applied before this node became the
     /// owner.
     fn next_epoch(&self) -> u64 {
         let last_at = self.context.state.lock().last_at.0;
@@ -371,7 +375,7 @@ impl Shard {
     async fn follow_catalog(&self, reopened: mpsc::UnboundedSender<LetGo>) {
         let mut views = self.catalog.clone();
         loop {
-            // The current value is read afterwards, so no change is missed.
+            // Mark the view as seen before reading it, so that a change in between is not missed.
             views.mark_unchanged();
             let before = self.context.view();
             if let Err(error) = self.use_newest_catalog().await {
@@ -415,7 +419,8 @@ impl Shard {
     }
 }
 
-/// The journeys that are no longer held, and the endpoints that have been saved again.
+/// The catalog changes that unblock waiting work: reactivated journeys, and enabled endpoints that
+/// have changed.
 fn let_go(before: &View, now: &View) -> Vec<LetGo> {
     let still = |s: JourneyState| matches!(s, JourneyState::Held | JourneyState::Dropped);
     let mut out = Vec::new();

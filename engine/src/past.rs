@@ -33,7 +33,8 @@ pub(crate) struct Reading<C> {
     request: PastRequest,
     /// The other records that are still to be read.
     others: Vec<Identifier>,
-    /// Whether to make do with the trace, even if it has dropped signals.
+    /// Whether to read only the in-memory trace, even if it no longer has all of the customer's
+    /// signals.
     trace_only: bool,
     earliest: Option<Time>,
     expired_at: Option<Time>,
@@ -47,7 +48,8 @@ impl<C: Collector> Reading<C> {
         with_expiry: bool,
     ) -> Self {
         let types = collector.wanted();
-        // Sent emails must be read from the merged records, because a merge transfers only the times of signals.
+        // Always read merged records for `email.sent`. A merge carries over a summary of signals,
+        // but an email may have been sent without one being recorded.
         let needs_merged = collector.needs_merged(customer) || types.contains_key(SENT_SIGNAL);
         let reads_others = (with_expiry || needs_merged) && context.has(Feature::WholeHistory);
         let links = customer.links.linked.iter().filter(|_| reads_others);
@@ -137,7 +139,8 @@ impl<C: Collector> Reading<C> {
             Executor::Threads => {
                 Handle::current().block_on(self.read_others(context, &record.workspace))
             }
-            // A simulation runs blocking work on the runtime's own thread, which cannot wait.
+            // Simulations run blocking work on the runtime's own thread, where `block_on` is not
+            // allowed.
             _ => Err(ReadError::Elsewhere),
         }
     }
@@ -185,7 +188,8 @@ impl Reading<Fill> {
         reading
     }
 
-    /// Notes when the customer was first seen, and which of their signals may be missing.
+    /// Finishes the read, and adds to the result when the customer was first seen and which signals
+    /// may be missing.
     pub fn into_fill(self, context: &ShardContext, record: &CustomerState) -> Fill {
         let mut fill = self.collector;
         match self.earliest {
@@ -210,7 +214,8 @@ fn deleted_until(context: &ShardContext, at: Time) -> Option<Time> {
 }
 
 impl Reading<Summary> {
-    /// Starts the reading that brings a customer's activity up to date with `watchers`.
+    /// Prepares to read the earlier signals that journeys now watch for (`watchers`), but that the
+    /// customer's activity summary does not cover yet.
     pub fn for_activity(
         context: &ShardContext,
         watchers: &Arc<Watchers>,
@@ -226,7 +231,8 @@ impl Reading<Summary> {
     }
 }
 
-/// Adds the signals that arrived before a journey watched them to a copy of a committed record's `customer`. Blocks.
+/// Returns `customer` with its activity summary completed from history, for the signals that
+/// arrived before any journey watched for them. Blocks.
 ///
 /// # Errors
 /// The customer's history cannot be read.
@@ -248,7 +254,8 @@ pub fn with_activity(
     Ok(customer)
 }
 
-/// The first and last time of every type in a committed record's own history, which it hands over in a merge. Blocks.
+/// The first and last time of each signal type in a record's own history. A merge passes this
+/// summary to the surviving customer. Blocks.
 pub(crate) fn all_types(
     context: &ShardContext,
     hash: u64,
@@ -278,7 +285,7 @@ impl Reading<AllTypes> {
     }
 }
 
-/// Collects the first and last time of every type.
+/// Collects the first and last time of each signal type.
 #[derive(Default)]
 pub(crate) struct AllTypes(pub Activity);
 
@@ -299,7 +306,7 @@ impl Collector for AllTypes {
     }
 }
 
-/// Sends a read to another record.
+/// Sends a read request to another record, on whichever node owns it.
 pub(crate) async fn ask(
     context: &ShardContext,
     workspace: &str,

@@ -66,7 +66,8 @@ impl CustomerKey {
         }
     }
 
-    /// The ID of one of the customer's executions. `origin` is where it began, if it was adopted.
+    /// The ID of one of the customer's executions. If a merge moved the execution here, `origin`
+    /// gives its original key and run, from which the ID derives.
     pub fn execution_id(&self, execution: &ExecutionKey, origin: Option<&Origin>) -> ExecutionId {
         let (key, run) = Origin::or(origin, &self.key, execution.run);
         let instance = execution.instance.as_deref();
@@ -100,7 +101,7 @@ pub enum Input {
     /// A timer came due.
     Timer {
         execution: ExecutionKey,
-        /// The timer's visit.
+        /// The number of the stage visit that set the timer.
         visit: u32,
         /// The timer's location in the journey's definition.
         place: String,
@@ -120,11 +121,13 @@ pub enum Input {
     Evict,
     /// Brings a record that a wrong clock left in the future back to the present.
     RepairTime,
-    /// The record's audiences are due, or their definitions have changed.
+    /// Re-evaluates the customer's audiences, because time has passed or the definitions have
+    /// changed.
     Audiences,
     /// Backdates consent that a wrong clock left in the future, and changes no other time.
     BackdateConsent,
-    /// Expires old history, including that of these executions, which have ended at another record.
+    /// Expires old history. The listed executions were merged into another record and have ended
+    /// there, so their timelines here can expire too.
     Expire(Vec<sojourn_journey::identifier::ExecutionId>),
 }
 
@@ -157,7 +160,8 @@ impl Input {
         Ok((CustomerKey::new(workspace, key), input))
     }
 
-    /// The input of the customer's turn; `None` for the merge protocol and the upkeep of records.
+    /// Converts the input for the journey rules. Returns `None` for merge steps and housekeeping,
+    /// which do not run them.
     pub fn for_turn(&self) -> Option<turn::Input<'_>> {
         Some(match self {
             Input::Signal {
@@ -272,7 +276,7 @@ pub enum Reply {
     },
     /// A bug in Sojourn, with its location.
     Internal(String),
-    /// The error that another node answered instead of a receipt, unchanged.
+    /// An error that is passed to the client unchanged, such as one returned by another node.
     Error(v1::ItemError),
     /// The answer to a step of a merge, or the reason why this record does not decide the input.
     Link(Answer),
@@ -329,14 +333,15 @@ pub use ReturnPath as Back;
 /// A signal and its receipt.
 #[derive(Clone, Copy)]
 pub struct Receipted<'a> {
-    /// The signal's workspace.
     pub workspace: &'a Arc<str>,
     /// The parsed signal.
     pub signal: &'a Signal,
     /// The signal as it was sent.
     pub sent: &'a v1::Signal,
     pub receipt: &'a v1::Receipt,
-    /// The encoded decision, if [`crate::shard::receipt::with_signal`] returns `sent` (without `exact_time`) and `receipt` for it.
+    /// The encoded decision, if [`crate::shard::receipt::with_signal`] can recover `sent` (apart
+    /// from `exact_time`) and `receipt` from it. An observer can then keep these bytes instead of
+    /// both.
     pub record: Option<&'a [u8]>,
 }
 
@@ -353,14 +358,16 @@ pub struct Responder {
     observer: Option<Arc<dyn ReceiptObserver>>,
     /// The audited operation that waits for the answer.
     pub(crate) operation: Option<Arc<crate::audit::Operation>>,
-    /// Keeps the scheduler's turn open until the request has been decided.
+    /// For a scheduled input, holds the scheduler's concurrency permit until the input has been
+    /// decided.
     pub(crate) share: Option<Arc<Share>>,
 }
 
 enum Recipient {
     Once(oneshot::Sender<Reply>),
     Callback(Box<dyn FnOnce(Reply) + Send + Sync>),
-    /// Replying frees the signal's slot in the stream's window.
+    /// A signal on a stream: its sequence number, the reply channel, and its flow-control permit,
+    /// which replying releases.
     Stream(
         u64,
         mpsc::UnboundedSender<(u64, Reply)>,
@@ -412,7 +419,7 @@ impl Responder {
         }
     }
 
-    /// Has the request rerouted instead of rejected if the shard's owner changes.
+    /// Reroutes the request through `back`, instead of rejecting it, if the shard's owner changes.
     pub fn returning(mut self, back: Option<ReturnPath>) -> Responder {
         self.back = back;
         self
@@ -424,7 +431,8 @@ impl Responder {
         self
     }
 
-    /// Keeps the signal out of the live feed and the example values.
+    /// Keeps the signal from the [`ReceiptObserver`], so that it appears neither in the live feed
+    /// nor among the example values of signal fields.
     pub(crate) fn hide_from_observer(&mut self) {
         self.observer = None;
     }
@@ -470,7 +478,8 @@ impl Request {
         self.reply_with_record(reply, None);
     }
 
-    /// Like [`Self::reply`], and shows the observer the [record](Receipted::record) of the receipt.
+    /// Like [`Self::reply`], but also passes the [encoded decision](Receipted::record) to the
+    /// observer.
     pub(crate) fn reply_with_record(mut self, reply: Reply, record: Option<&[u8]>) {
         if let (Some(observer), Input::Signal { signal, sent, .. }, Reply::Receipt(receipt)) =
             (&self.responder.observer, &*self.input, &reply)

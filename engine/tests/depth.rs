@@ -19,7 +19,7 @@ use sojourn_proto::{stored, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// A fact, a variable and a kept value, all from one signal.
+/// A journey that stores the same field of a signal as a fact, a variable and a `keep` value.
 const JOURNEY: &str = r#"
 journey: deep
 entry: [{ on: a.start }]

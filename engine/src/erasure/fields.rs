@@ -1,4 +1,5 @@
-//! Reads a record's identifiers and attributes as named texts, and tells from a name whose address it holds.
+//! Flattens a customer's identifiers and attributes into named text fields, and guesses from a
+//! field's name whose address it holds.
 
 use crate::catalog::address::Recipients;
 use sojourn_journey::customer::Customer;
@@ -25,11 +26,11 @@ pub(super) enum Holder {
     Customer,
     /// Probably the customer's, like `billing_email`.
     Unclear,
-    /// A colleague's, like `owner_email`.
+    /// A staff member's, like `owner_email`.
     Staff,
     /// Another person's, like `referred_by`.
     ThirdParty,
-    /// The name does not say.
+    /// The field's name gives no clue.
     Unknown,
 }
 
@@ -81,7 +82,8 @@ pub(super) fn nested_holder(name: &str) -> Holder {
     }
 }
 
-/// Whether a name gives a phone number to someone in particular, as `driver_phone` does.
+/// Whether a field's name suggests a phone number of someone other than the customer, like
+/// `driver_phone`.
 pub(super) fn is_qualified_phone(name: &str) -> bool {
     const OWN: &str = "to from recipient new old previous preferred verified order client member lead buyer guest";
     let words = words(name.rsplit('.').next().unwrap_or(name));
@@ -91,14 +93,15 @@ pub(super) fn is_qualified_phone(name: &str) -> bool {
             .all(|word| is_among(word, &[PHONE, NEUTRAL, PURPOSE, OWN]))
 }
 
-/// The words of a name that say what it identifies: `member` for `memberId`, and nothing for `id`.
+/// A field's name without generic words such as `id` or `number`: `member` for `memberId`, and
+/// `None` for `id`.
 pub(super) fn stem(name: &str) -> Option<String> {
     let mut words = words(name);
     words.retain(|word| !is_among(word, &["id no nr number key ref uuid"]));
     (!words.is_empty()).then(|| words.join(" "))
 }
 
-/// Whether a field with this [`stem`] holds a person.
+/// Whether a field with this [`stem`] refers to a person, like `customer` or `requested by`.
 pub(super) fn is_person(stem: &str) -> bool {
     const PERSON: &str =
         "by who customer user username member contact person client buyer requester subscriber";
@@ -196,7 +199,7 @@ impl Field {
     }
 }
 
-/// The fields within a value.
+/// Flattens a value into one field for each string or number in it.
 pub(super) fn within(name: &str, value: &Value) -> Vec<Field> {
     match value {
         Value::List(items) => items.iter().flat_map(|item| within(name, item)).collect(),
@@ -215,7 +218,7 @@ pub(super) fn within(name: &str, value: &Value) -> Vec<Field> {
     }
 }
 
-/// A record's fields.
+/// A customer's identifiers and attributes, flattened into fields.
 pub(super) fn of(customer: &Customer) -> impl Iterator<Item = Field> {
     let identifiers = customer
         .identifiers
@@ -234,7 +237,8 @@ pub(super) fn of(customer: &Customer) -> impl Iterator<Item = Field> {
     identifiers.chain(latest).chain(attributes)
 }
 
-/// The identifiers that linking has given to another customer.
+/// The identifiers that this customer has used but does not own, because of a link conflict or an
+/// unlink.
 pub(super) fn foreign(customer: &Customer) -> impl Iterator<Item = Field> {
     let conflicts = customer.links.conflicts.iter().map(|c| &c.identifier);
     let all = conflicts.chain(&customer.links.separated);

@@ -11,7 +11,8 @@ use sojourn_journey::time::Time;
 pub enum Exemption {
     /// An execution is active, held or quarantined, or still has an action to run.
     InJourney,
-    /// A date entry is armed, or journeys have yet to hear of a change of audience.
+    /// A date is scheduled to enter the customer into a journey, or journeys have not been told of
+    /// a change in their audiences yet.
     Awaiting,
 }
 
@@ -32,7 +33,8 @@ pub fn exemption(record: &CustomerState, view: &View) -> Option<Exemption> {
 
 /// Since when a customer has been inactive; `None` if they are exempt or the record is not a customer.
 ///
-/// A pointer needs no time of its own: the merge was activity of the record that it points to, and so is every signal since.
+/// A merged record is judged by the customer that it was merged into, whose activity includes the
+/// merge and every later signal.
 pub fn inactive_since(record: &CustomerState, view: &View) -> Option<Time> {
     let is_customer = !record.is_tombstone() && record.pointer().is_none();
     (is_customer && exemption(record, view).is_none()).then(|| record.last_activity())

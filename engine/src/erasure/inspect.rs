@@ -1,4 +1,4 @@
-//! Reads what an erasure must know about a record before it is gone.
+//! Collects a record's links, addresses and message destinations before it is erased.
 
 use super::addresses::{AddressBook, Definitions};
 use super::matcher::Person;
@@ -26,7 +26,8 @@ const EARLIER_ADDRESSES: usize = 2_000;
 /// The maximum number of recent signals to report that were routed through another record.
 const PASSED: usize = 20_000;
 
-/// Inspects a record. Signals that were decided before `dedup_start` can no longer be repeated. Blocks.
+/// Collects what an erasure needs from a record. Only signals decided since `dedup_start` are
+/// listed for deduplication. Blocks.
 ///
 /// # Errors
 /// The record or its history cannot be read.
@@ -99,7 +100,8 @@ pub fn inspect(
     };
     found.addresses = addresses.iter().map(hashed).collect();
     if let Some(at) = definitions.state.opt_out_to_keep(workspace, customer) {
-        // Messages go to the current address even if linking has given it to someone who shares it.
+        // Suppress the current address even if another customer owns it as an identifier, because
+        // this customer's messages still go there.
         let current = ADDRESSES.iter().filter_map(|name| customer.address(name));
         let current = current
             .flat_map(|text| Recipients::read(&text).addresses)

@@ -1,4 +1,5 @@
-//! Recognises signals that can follow an erasure although the person has not come back, and the replies to them.
+//! Recognises signals, such as bounces and opt-outs, that can arrive after an erasure and must not
+//! recreate the customer.
 
 use crate::request::Reply;
 use sojourn_journey::address::ADDRESSES;
@@ -27,7 +28,7 @@ pub fn is_delivery_report(kind: &str) -> bool {
     words.any(|word| is_in(CHANNELS, word)) && is_in(RESULTS, last)
 }
 
-/// Whether a signal opts out, and sets no other attributes than addresses.
+/// Whether a signal opts out and sets no other attributes, apart from addresses.
 pub fn only_opts_out(signal: &Signal) -> bool {
     let is_needed = |name: &String| {
         name.eq_ignore_ascii_case(UNSUBSCRIBED) || ADDRESSES.contains(&name.as_str())

@@ -1,8 +1,10 @@
-//! Decides whether data concerns a person. Exports, erasures, verification and restores all ask here.
+//! Decides whether data concerns a person. Exports, erasures, verification and restores all use
+//! this module.
 //!
-//! A [`Person`] is only hashes, because an erasure must recognise them after their records are gone. The rules may change
-//! between releases, so replicas never run them while applying an entry. [`Wanted`] adds what only a customer's record can
-//! tell: whether the value is that customer's own. [`Member`] and [`Details`] tell apart the customers who share it.
+//! A [`Person`] holds only hashes, because an erasure must recognise them after their records are
+//! gone. The rules may change between releases, so replicas never run them while applying an entry.
+//! [`Wanted`] adds what only a customer's record can tell: whether the value is that customer's
+//! own. [`Member`] and [`Details`] tell apart the customers who share it.
 
 mod content;
 mod details;
@@ -26,22 +28,25 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 /// The minimum length at which a value is matched anywhere. A shorter value matches only under its field name.
 const NOTABLE_BYTES: usize = 4;
 
-/// The ways to recognise a person. Erasures store their hashes, so the numbers must not change.
+/// The kinds of search term by which a person is recognised. Each number seeds a hash that erasures
+/// store, so the numbers must not change.
 #[derive(Clone, Copy)]
 enum Term {
-    /// An identifier's value that does not occur by chance.
+    /// An identifier's value that is too distinctive to occur by chance, and so matches anywhere.
     Unique = 1,
     /// A value under its name, as in `member_id: 7`.
     Named = 2,
-    /// A value in a field for a person, as in `requested_by: 70412`.
+    /// A value in any field that refers to a person, as in `requested_by: 70412`.
     Personal = 3,
     /// A value anywhere, which may be a coincidence.
     Loose = 4,
     /// A spelling of a phone number.
     Phone = 5,
-    /// The name of an identifier, under which any other value is someone else's.
+    /// The exact name of one of the person's identifiers. A different value under this name means a
+    /// different person.
     Name = 6,
-    /// An identifier's name in any spelling, under which another value may also be a vendor's ID for the same person.
+    /// An identifier's normalised name, which matches both `member_id` and `memberId`. A different
+    /// value under it is weaker evidence, since it may be a vendor's ID for the same person.
     Stem = 7,
 }
 
@@ -54,7 +59,7 @@ impl Term {
     }
 }
 
-/// How data relates to a person, the closest first.
+/// How closely some data matches a person, from strongest to weakest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Match {
     /// The data has one of the person's identifiers.
@@ -82,12 +87,13 @@ pub struct Person {
     /// inverted.
     terms: BTreeSet<u64>,
     addresses: BTreeSet<String>,
-    /// Whether an address alone could also mean someone whom the erasure kept.
+    /// Whether the person shared an address with a customer who was not erased. A match on the
+    /// address alone is then uncertain.
     shares_address: bool,
 }
 
 impl Person {
-    /// A person of whom nothing is known yet.
+    /// Creates a matcher that matches nothing until identifiers or addresses are added.
     pub fn new(workspace: &str) -> Person {
         Person {
             workspace: workspace.to_owned(),
@@ -109,12 +115,13 @@ impl Person {
         self.addresses.extend(addresses.iter().cloned());
     }
 
-    /// The hashes to store besides those of the addresses.
+    /// The hashed search terms, for storing with an erasure. Hashed addresses are stored
+    /// separately.
     pub fn terms(&self) -> Vec<u64> {
         self.terms.iter().copied().collect()
     }
 
-    /// Adds an identifier that leads to this person.
+    /// Adds an identifier that belongs to this person alone.
     pub fn add_identifier(&mut self, identifier: &Identifier) {
         if let Some(address) = address_of(identifier) {
             return self.add_address(&address);

@@ -1,4 +1,5 @@
-//! Removes erased customers from the conflicts that Sojourn recorded for other customers.
+//! Removes erased customers from other customers' link conflicts, which name the owner of an
+//! identifier that could not be linked.
 //!
 //! A decision drops such conflicts from a customer's state. History is redacted instead: the conflict stays, with an
 //! anonymous owner, so that a rebuild reaches the same state once it has applied that decision.
@@ -18,7 +19,8 @@ use std::sync::Arc;
 
 const NOTE: &str = "an identifier was not linked: it belonged to a customer who has been erased";
 
-/// Erased records, each with the time up to which a mention refers to the erased customer.
+/// The erased records, each with the time of its erasure. A later mention refers to a new customer
+/// with the same key, and is left alone.
 #[derive(Debug, Default)]
 pub struct Mentions(HashMap<RecordId, i64>);
 

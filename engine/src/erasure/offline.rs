@@ -15,7 +15,8 @@ use sojourn_proto::stored::{self, link_step::Step};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
-/// The time up to which an erasure covers conflicts and, if it is of a whole workspace, customers.
+/// The time up to which an erasure applies. Later link conflicts are kept, as are later customers
+/// of an erased workspace.
 pub fn erased_until(erasure: &stored::Erasure) -> i64 {
     match erasure.erased_at {
         0 => i64::MAX,
@@ -32,7 +33,8 @@ pub fn mentions<'a>(erasures: impl IntoIterator<Item = &'a stored::Erasure>) -> 
     mentions
 }
 
-/// Erases the customers that the shards, given in order, still have. Returns the IDs of the records that it erased.
+/// Repeats `erasures` on the restored shards, which must be in shard order. Returns the IDs of the
+/// records that it erased.
 ///
 /// The decisions get the index after each shard's position, where the restored shard's first checkpoint is written.
 ///
@@ -47,7 +49,7 @@ pub fn omit(
     }
     let mut restore = Restore { shards, steps: 0 };
     let mut workspaces = HashMap::new();
-    // Each record with its latest erasure.
+    // The records that still need erasing, each with its latest erasure.
     let mut due: BTreeMap<RecordId, &stored::Erasure> = BTreeMap::new();
     let mut by_record: HashMap<RecordId, Vec<&stored::Erasure>> = HashMap::new();
     for erasure in erasures {
@@ -74,7 +76,8 @@ pub fn omit(
             let (bucket, _) = read::bucket(&**machine, hash).map_err(|e| e.to_string())?;
             for record in bucket.iter() {
                 let workspace = record.workspace.as_str();
-                // An earlier restore may have reopened the workspace, and its newer customers stay.
+                // An earlier restore may have reopened an erased workspace. Keep the customers who
+                // have been active since the erasure.
                 let whole = workspaces.get(workspace);
                 if let Some(whole) = whole.filter(|e| record.last_at.0 <= erased_until(e)) {
                     due.insert(record.id(), *whole);
@@ -92,7 +95,8 @@ pub fn omit(
             }
         }
     }
-    // An identifier that was unlinked later is still part of the erased customer in this backup.
+    // Also erase the records that point to an erased one. Even if they were unlinked before the
+    // erasure, they are still part of that customer in this backup.
     let mut erased = BTreeSet::new();
     while let Some((id, erasure)) = due.pop_first() {
         restore.erase(id, erasure)?;

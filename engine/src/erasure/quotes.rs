@@ -12,7 +12,7 @@ static BEFORE_QUOTE: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r" answered 3[0-9]{2}( [A-Z][a-z]+)*| answered [0-9]{3}[^:]*| (was refused|got an unexpected reply): [0-9]{3}| failed: response error").ok()
 });
 
-/// An error up to the status of the reply that it quotes.
+/// An error message, cut off after the status code so that the quoted reply is dropped.
 pub fn without_quote(error: &str) -> &str {
     let found = BEFORE_QUOTE.as_ref().and_then(|words| words.find(error));
     found.map_or(error, |words| &error[..words.end()])
@@ -23,7 +23,8 @@ pub fn remove_quote(error: &mut String) {
     error.truncate(without_quote(error).len());
 }
 
-/// An endpoint without the quote that earlier releases stored when they disabled it; `None` if it has none.
+/// Removes the quoted reply that earlier releases stored in the reason for disabling an endpoint.
+/// Returns `None` if there is nothing to remove.
 pub fn unquoted(stored: &stored::PutEndpoint) -> Option<stored::PutEndpoint> {
     let mut endpoint = v1::Endpoint::decode(stored.endpoint.clone()).ok()?;
     let why = &mut endpoint.disabled.as_mut()?.why;

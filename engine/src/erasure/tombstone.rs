@@ -1,4 +1,4 @@
-//! What remains of an erased record, and how apply puts it in the record's place.
+//! Replaces an erased record with a tombstone.
 //!
 //! A tombstone has an anonymous key and no workspace, so no query finds it. It continues the record's decision chain, merge
 //! revision and run numbers, so that stale decisions and merge steps are rejected and execution IDs are never reused.
@@ -44,7 +44,7 @@ impl CustomerState {
 }
 
 impl Decision {
-    /// The step, if this decision erases its record.
+    /// The erasure's details, if this decision erases its record.
     pub fn erasure(&self) -> Option<&stored::EraseRecord> {
         match &self.cause {
             stored::cause::Cause::Link(stored::LinkStep {
@@ -61,7 +61,8 @@ pub fn find(bucket: &Bucket, id: RecordId) -> Option<&CustomerState> {
     bucket.iter().find(|record| record.id() == id)
 }
 
-/// The state on which an actor decides, and whether it is only an empty customer in place of a tombstone.
+/// Finds the record to decide on, without its trace. A tombstone is returned as an empty customer,
+/// and the flag is then true.
 pub fn for_actor(
     bucket: &Bucket,
     workspace: &str,
@@ -77,7 +78,7 @@ pub fn for_actor(
     (known, is_vacant)
 }
 
-/// The place of the tombstone that a decision's customer would replace.
+/// The index in `bucket` of the tombstone of the decision's customer, if they were erased.
 pub(crate) fn place(bucket: &Bucket, decision: &Decision) -> Option<usize> {
     let id = || RecordId::of(&decision.workspace, &decision.customer);
     bucket
@@ -85,7 +86,7 @@ pub(crate) fn place(bucket: &Bucket, decision: &Decision) -> Option<usize> {
         .position(|c| c.is_tombstone() && c.id() == id())
 }
 
-/// Makes a record the decision's customer if it is a tombstone, and returns whether it was.
+/// If `record` is a tombstone, turns it into an empty customer for `decision` and returns true.
 pub(crate) fn revive(record: &mut CustomerState, decision: &Decision) -> bool {
     let was_erased = record.is_tombstone();
     if was_erased {
@@ -94,7 +95,7 @@ pub(crate) fn revive(record: &mut CustomerState, decision: &Decision) -> bool {
     was_erased
 }
 
-/// Applies an erasure, unless it was decided on another state.
+/// Applies an erasure, unless the record has changed since the decision was made.
 pub(crate) fn apply(
     state: &mut ShardState,
     (index, sub): (u64, u32),
@@ -164,7 +165,8 @@ pub(crate) fn apply(
     Ok(Verdict::Applied { index, sub })
 }
 
-/// Puts the tombstone in place, whatever was there. A rebuild from history starts a record with this.
+/// Writes the tombstone without checking the record's previous decision. A rebuild calls this
+/// directly, because the history before an erasure has been deleted.
 pub(crate) fn replace(
     state: &mut ShardState,
     index: u64,
@@ -199,7 +201,8 @@ pub(crate) fn replace(
     Ok(())
 }
 
-/// Completes a request with what apply needs to know about the record.
+/// Adds the record's details to an erase request, so that replicas can build the tombstone and
+/// update their counts even if the record is evicted.
 pub(crate) fn step_for(
     record: Option<&CustomerState>,
     is_vacant: bool,

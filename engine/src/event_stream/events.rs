@@ -20,7 +20,7 @@ const MIGRATED: &str = "execution.migrated";
 const GOAL_REACHED: &str = "execution.goal_reached";
 const ENDED: &str = "execution.ended";
 
-/// The types that a stream gets by default.
+/// The event types that a stream receives by default.
 pub const TYPES: [&str; 5] = [STARTED, MOVED, MIGRATED, GOAL_REACHED, ENDED];
 
 fn type_of(event: &Event) -> Option<&'static str> {
@@ -40,7 +40,8 @@ fn parts(decision: &Decision) -> impl Iterator<Item = &DecisionPart> {
     all.filter(|part| broadcast::of_journey(&part.journey).is_none())
 }
 
-/// Whether any stream could need a decision, either for its events or to keep a merged customer's order.
+/// Whether any stream could need a decision, either for its events or because it is a merge, across
+/// which the stream must keep events in order.
 pub fn is_relevant(decision: &Decision, workspace: &WorkspaceView) -> bool {
     let mut events = parts(decision).flat_map(|part| &part.events);
     events.any(|event| type_of(event).is_some())

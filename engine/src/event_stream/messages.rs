@@ -20,7 +20,7 @@ const TOPICS_CHANGED: &str = "consent.topics_changed";
 const ADDED: &str = "suppression.added";
 const REMOVED: &str = "suppression.removed";
 
-/// The types that a stream must name to get them.
+/// The opt-in event types, which a stream receives only if it lists them.
 pub const MESSAGE_TYPES: [&str; 13] = [
     "message.sent",
     "message.skipped",

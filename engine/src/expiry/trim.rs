@@ -1,4 +1,5 @@
-//! Reduces an old decision to the events of the executions that are kept. Reads and the deletion share this rule.
+//! Reduces an old decision to the events of the executions that are kept. Reads apply the same
+//! rule, so they give the same result before and after the data is deleted from disk.
 
 use crate::convert::linking::{packed_from, packed_to};
 use crate::convert::{Unreadable, need};
@@ -28,7 +29,7 @@ impl Trim {
         }
     }
 
-    /// Reads the trim from the decision that expired the history.
+    /// Reads the expired range and the kept executions from an expiry decision.
     pub fn of(expiry: &Record) -> Result<Trim, Unreadable> {
         Ok(Trim::new(&record_after(&Decision::decode(&expiry.bytes)?)?))
     }
@@ -64,7 +65,8 @@ impl Trim {
         }
         let mut rest = need(stored::Decision::decode(bytes).ok(), "a decision")?;
         rest.parts.retain(|_| keeps.next() == Some(true));
-        // Reports must not count the few old signals and messages that remain; see `Decision::is_remainder`.
+        // Mark the decision as expired by making it its own predecessor (see
+        // `Decision::is_remainder`), so that reports don't count its signal or messages.
         (rest.traced, rest.returned, rest.previous) = (false, Bytes::new(), rest.id);
         if let Some(Cause::Link(link)) = rest.cause.as_mut().and_then(|c| c.cause.as_mut())
             && let Some(Step::Adopt(adopt)) = &mut link.step
@@ -79,7 +81,8 @@ impl Trim {
     }
 }
 
-/// Whether an event only notes a signal. Every signal reaches all active executions, so keeping these would keep everything.
+/// Whether an event is routine bookkeeping for a signal. Such events don't save a decision from
+/// expiring: every signal causes one in each active execution, so nothing would ever expire.
 fn is_incidental(event: &Event) -> bool {
     matches!(
         event.what,
@@ -93,7 +96,7 @@ fn is_incidental(event: &Event) -> bool {
     )
 }
 
-/// The record that an expiry carries.
+/// The customer's state after an expiry, which is stored in the expiry's decision.
 pub(super) fn record_after(expiry: &Decision) -> Result<CustomerState, Unreadable> {
     packed_from(need(expiry.returned.as_deref(), "the record of an expiry")?)
 }

@@ -3,9 +3,10 @@
 //! A row is final once its visit or execution has ended, and is written at that decision. The rows of live executions
 //! follow at the end, unless they are the same as in the previous export.
 //!
-//! A merge moves live executions to another shard, whose window may end before or after it. The last customer who has an
-//! execution within their own window writes its rows. When that cannot be decided here, a row names the handover, and the
-//! node that serves the export asks the other shard for its [`adoption`].
+//! A merge moves live executions to another shard, whose exported log range (its *window*) may end
+//! before or after the merge. To avoid duplicates, the rows come from the last record that held the
+//! execution within its own window. If this shard cannot tell which that is, it tags the row with
+//! the merge, and the node that serves the export asks the other shard ([`adoption`]).
 
 use super::Page;
 use super::rows::{self, VisitEnd};
@@ -29,11 +30,11 @@ type Key = (Identifier, String, Option<String>, u32);
 /// An execution that has not ended.
 struct Live {
     execution: Execution,
-    /// The key and revision of the customer from whom the execution was adopted.
+    /// If a merge moved the execution here, the key and revision of the record that it came from.
     adopted_from: Option<(Option<v1::Identifier>, u64)>,
     /// The execution's row at the end of the previous export.
     exported: Option<v1::ExportRow>,
-    /// The execution's row at the end of the window, and the visit that it was in.
+    /// The execution's row and visit number at the end of the exported log range.
     current: Option<(v1::ExportRow, u32)>,
     /// The merge that is moving the execution, unless the merge was declined.
     handover: Option<v1::ExecutionHandover>,
@@ -51,7 +52,7 @@ impl Live {
     }
 }
 
-/// Something that a decision has brought to an end.
+/// A visit or execution that a decision has ended.
 enum Ending<'a> {
     Visit(&'a Execution, VisitEnd<'a>),
     Execution(&'a Execution),
@@ -61,7 +62,8 @@ enum Ending<'a> {
 #[derive(Default)]
 struct Replay {
     live: BTreeMap<Key, Live>,
-    /// Executions that a merge has taken away.
+    /// Executions that were merged away, or ended after the exported log range, but may still need
+    /// a row.
     departed: Vec<Live>,
 }
 
@@ -150,7 +152,7 @@ impl Replay {
     }
 }
 
-/// Adds the visits or executions of one hash to a page.
+/// Adds the visit or execution rows of the customers with this hash to a page.
 pub(super) fn add_rows(
     page: &mut Page<'_>,
     replica: &impl Replica,
@@ -163,7 +165,8 @@ pub(super) fn add_rows(
         true => rows::visit(selection, workspace, e, VisitEnd::Open),
         false => rows::execution(selection, workspace, e, request.level),
     };
-    // Notes the rows at the end of the window, and returns how many there are.
+    // Captures the rows of live executions at the end of the exported log range, and returns how
+    // many differ from the previous export.
     let close = |replay: &mut Replay| {
         let mut count = 0;
         for live in replay.live.values_mut().chain(&mut replay.departed) {
@@ -181,7 +184,8 @@ pub(super) fn add_rows(
                 live.exported = live_row(&live.execution);
             }
         }
-        // Past the window, the replay continues only to learn where live executions went.
+        // Beyond the exported range, keep replaying only to find out whether a merge moved any
+        // execution that has a row.
         if record.index > window.up_to
             && !std::mem::replace(&mut is_closed, true)
             && close(&mut replay) == 0
@@ -216,7 +220,8 @@ pub(super) fn add_rows(
     if !is_closed {
         close(&mut replay);
     }
-    // Sorted, because what happens after the window must not change the rows' places.
+    // Sort the rows, so that page cursors stay valid if executions end or move between two
+    // requests.
     let mut all: Vec<Live> = replay.into_all().collect();
     all.sort_by_cached_key(|live| {
         let e = &live.execution;
@@ -225,7 +230,8 @@ pub(super) fn add_rows(
     page.begin(u64::MAX, 0);
     for live in all {
         if let Some((row, visit)) = live.current {
-            // The adopting customer knows nothing of the visits that ended before the merge.
+            // If this visit ended before the merge, the other shard cannot export it, so emit it
+            // unconditionally.
             let is_shared = !is_visits || visit == live.execution.visit.number;
             page.push(row, live.handover.filter(|_| is_shared));
         }

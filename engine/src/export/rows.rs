@@ -142,7 +142,8 @@ fn time(value: Time) -> Kind {
     Kind::Timestamp(value.0)
 }
 
-/// As in reports, an end that was reported to precede the start makes a duration of zero.
+/// The duration in seconds. As in reports, it is zero if out-of-order signals put the end before
+/// the start.
 fn seconds(start: Time, end: Time) -> Kind {
     Kind::Double(end.since(start).0.max(0) as f64 / 1e6)
 }
@@ -232,7 +233,8 @@ fn signal(
 fn merges(id: &str, at: Time, step: &stored::LinkStep) -> Result<Vec<ExportRow>, Unreadable> {
     let (change, link) = match &step.step {
         Some(Step::Adopt(adopt)) => ("linked", adopt.link.as_ref()),
-        // The other links belong to the identifiers that leave together with the first.
+        // The first link is the one that was undone. The others are identifiers that leave along
+        // with it.
         Some(Step::Unlink(unlink)) => ("unlinked", unlink.links.first()),
         _ => return Ok(Vec::new()),
     };
@@ -305,9 +307,9 @@ fn execution_key(workspace: &str, e: &Execution) -> [Kind; 6] {
 /// How a visit ends.
 #[derive(Clone, Copy)]
 pub(super) enum VisitEnd<'a> {
-    /// It has not ended.
+    /// The visit is still in progress.
     Open,
-    /// With a move, or with the end of its execution.
+    /// The visit ended with this `Moved` or `Ended` event.
     By(&'a Event),
 }
 
@@ -371,7 +373,8 @@ pub(super) fn execution(
         return None;
     }
     let ended = e.ended.map(|ended| ended.occurred);
-    // A run's own group comes first, and must not be replaced by one that it inherited in a merge.
+    // An execution's own group is listed before any that it inherited in a merge. Reverse the list,
+    // so that its own group wins in the map.
     let groups = e.experiments.iter().rev();
     let groups = groups.map(|a| (a.split.clone(), Value::String(a.group.clone())));
     let timing = Feature::GoalTiming

@@ -73,7 +73,8 @@ pub fn disagreements(records: &[CustomerState]) -> Vec<String> {
     found
 }
 
-/// The merges that a customer lists among its links, or that a pending detach will take care of.
+/// The merges that are accounted for: listed in a customer's links, or being undone by an
+/// unfinished unlink.
 fn listed_links(records: &[CustomerState]) -> BTreeSet<(&str, (Identifier, u64))> {
     let mut listed = BTreeSet::new();
     for record in records {

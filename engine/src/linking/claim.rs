@@ -15,10 +15,10 @@ use sojourn_journey::signal::{Identifier, Signal};
 use sojourn_proto::stored::{self, cause::Cause, link_step};
 use tokio::time::Instant;
 
-/// The revision of a record whose first step was a freeze.
+/// The revision of a claimed record, which has had exactly one step: its freeze.
 const CLAIMED: u64 = 1;
 
-/// An identifier that is claimed for the customer of a signal.
+/// A new identifier that is reserved for merging into a signal's customer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Claim {
     /// The key of the claimed record.
@@ -57,7 +57,8 @@ pub(super) fn terms(signal: &Signal) -> stored::Freeze {
 }
 
 impl Claim {
-    /// The next identifier to link, if the rules would link it to `ours` provided that it has no record.
+    /// The signal's next identifier that `ours` lacks, if the rules allow linking it. Assumes that
+    /// the identifier has no record, which [`Self::make`] then checks.
     pub(super) fn next(settings: &Settings, route: &Route, ours: &Resolved) -> Option<Claim> {
         let customer = &*ours.customer;
         let (strongest, weaker) = route.identifiers.split_first()?;
@@ -93,7 +94,8 @@ impl Claim {
         }
     }
 
-    /// Freezes the identifier's record unless it exists. Returns whether this very request is known to have frozen it.
+    /// Creates the identifier's record in the frozen state, unless it exists. Returns true only if
+    /// this call is known to have created it.
     pub(super) async fn make(
         &self,
         records: &dyn Records,

@@ -1,5 +1,6 @@
-//! The requests that a record's owner repeats until they are answered: offers, detaches, and the results of attempts whose
-//! execution has moved. They end only with the leadership, and the next owner derives offers and detaches from the state.
+//! Completes merges and unlinks, and forwards action results to executions that a merge has moved.
+//! Each request is retried until it is answered or the leadership ends. The next owner resumes
+//! unfinished merges and unlinks from the replicated state.
 
 use super::{Answer, Pauses, Records, Step, ask, input};
 use crate::bugs::{self, Bug};
@@ -12,7 +13,7 @@ use tokio::time::Instant;
 
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
-/// Repeats a step until the record is not busy.
+/// Retries a step with backoff until the answer is not [`Answer::Busy`].
 async fn insist(records: &dyn Records, record: &CustomerKey, step: Step) -> Answer {
     let gives_up = bugs::has(Bug::ResumeOnTimeout) && matches!(step, Step::Offer(_));
     let (step, mut pauses) = (input(step), Pauses::up_to(LONGEST_PAUSE));
@@ -31,8 +32,8 @@ fn record_of(workspace: &str, merge: Option<&stored::MergeId>) -> CustomerKey {
     CustomerKey::new(workspace, identifier_from(key.unwrap_or_default()))
 }
 
-/// Offers a frozen record's state, and finishes the merge according to the answer. The record never resumes without an
-/// answer, because the other record may have adopted the state.
+/// Offers a frozen record's state, and finishes the merge according to the answer. The record is
+/// never unfrozen without an answer, because the other record may have adopted the state.
 pub async fn offer(records: &dyn Records, frozen: &CustomerKey, offer: stored::Offer) {
     let into = offer.freeze.as_ref().and_then(|f| f.into.as_ref());
     let into = record_of(&frozen.workspace, into);
@@ -41,7 +42,8 @@ pub async fn offer(records: &dyn Records, frozen: &CustomerKey, offer: stored::O
         match insist(records, &into, Step::Offer(offer.clone())).await {
             Answer::Yes => break true,
             Answer::No => break false,
-            // The offer was adopted or declined just now, and repeating it tells which.
+            // `Done` says only that a decision was made. Send the offer again to learn whether it
+            // was accepted.
             _ => {}
         }
     };
@@ -59,7 +61,8 @@ pub(super) async fn finish(
     insist(records, frozen, Step::Finish(finish)).await;
 }
 
-/// Makes an unlinked identifier a customer again, and records that at the customer it left.
+/// Completes an unlink: makes the identifier's record a customer again, and then tells the customer
+/// that it `left`.
 pub async fn detach(records: &dyn Records, left: &CustomerKey, detach: stored::Detach) {
     let merge = detach.merge.clone().unwrap_or_default();
     let unlinked = record_of(&left.workspace, Some(&merge));
@@ -67,7 +70,8 @@ pub async fn detach(records: &dyn Records, left: &CustomerKey, detach: stored::D
     insist(records, left, Step::Detached(merge)).await;
 }
 
-/// Takes the result of an attempt to wherever its execution lives now.
+/// Delivers an action attempt's result to the record that now holds its execution, following
+/// merges.
 pub async fn forward(records: &dyn Records, from: &CustomerKey, result: stored::ForwardedResult) {
     let mut record = from.clone();
     while let Answer::Pointer(to) = insist(records, &record, Step::Result(result.clone())).await {

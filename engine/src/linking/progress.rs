@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The merges of one shard.
+/// Tracks one shard's merges in progress.
 #[derive(Default)]
 pub struct Merges {
     paused_until: Mutex<Option<Instant>>,
@@ -22,23 +22,22 @@ impl Merges {
         *self.paused_until.lock() = Some(Instant::now() + crate::limits::MERGE_PAUSE);
     }
 
-    /// Ends a pause.
     pub fn resume(&self) {
         *self.paused_until.lock() = None;
     }
 
-    /// Whether steps must wait.
     pub fn is_paused(&self) -> bool {
         let until = *self.paused_until.lock();
         until.is_some_and(|until| until > Instant::now())
     }
 
-    /// Notes the decision of a step, so that a pause can wait for it.
+    /// Records the decision of the latest merge step, so that a backup can wait until it is
+    /// applied.
     pub(crate) fn proposed(&self, step: Option<DecisionId>) {
         *self.last_step.lock() = step;
     }
 
-    /// The latest step that was proposed.
+    /// The decision of the latest merge step that was proposed.
     pub(crate) fn last_step(&self) -> Option<DecisionId> {
         *self.last_step.lock()
     }
@@ -49,7 +48,7 @@ impl Merges {
         offered.values().filter(|at| at.elapsed() > limit).count()
     }
 
-    /// Counts a frozen record as waiting until the result is dropped.
+    /// Counts a frozen record towards [`Self::stuck`] until the returned guard is dropped.
     pub(crate) fn wait(&self, record: &CustomerKey) -> Waiting<'_> {
         self.offered.lock().insert(record.clone(), Instant::now());
         let record = record.clone();
@@ -60,7 +59,7 @@ impl Merges {
     }
 }
 
-/// A frozen record whose offer is being sent.
+/// The guard that [`Merges::wait`] returns.
 pub(crate) struct Waiting<'a> {
     merges: &'a Merges,
     record: CustomerKey,

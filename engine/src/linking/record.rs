@@ -16,19 +16,21 @@ use std::sync::Arc;
 /// The linking state of one record. The default is a customer that linking has never touched.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Record {
-    /// Rises with each step that changes the record's state or links, and not with signals.
+    /// Incremented by each merge or unlink step that changes the record's state or links. Signals
+    /// do not change it.
     pub revision: u64,
-    /// Whether the record is a customer.
     pub state: RecordState,
-    /// The latest merge of each record into this one. Kept forever, so that a repeated offer gets the same answer.
+    /// The key and revision of each record that was merged into this one, as of its latest merge.
+    /// Kept forever, so that a repeated merge offer gets the same answer.
     pub adopted: Vec<(Identifier, u64)>,
     /// The executions that left this record, and the record that each went to.
     pub moved: Vec<(ExecutionId, Identifier)>,
-    /// The unlinked identifiers that have not confirmed their detach.
+    /// Unfinished unlinks: the identifiers whose own records have not yet confirmed that they are
+    /// customers again.
     pub detaches: Vec<stored::Detach>,
 }
 
-/// The role of a record.
+/// Whether a record is a customer, is being merged, or has been merged.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum RecordState {
     /// The record decides its own inputs.
@@ -49,12 +51,12 @@ pub enum RecordState {
 pub use RecordState as State;
 
 impl Record {
-    /// Whether the record still has to send an offer or a detach.
+    /// Whether the record has an unfinished merge or unlink, which its shard's owner must complete.
     pub fn owes(&self) -> bool {
         self.is_frozen() || !self.detaches.is_empty()
     }
 
-    /// Whether the record is waiting for the answer to an offer.
+    /// Whether the record is being merged into another, and decides nothing until that is settled.
     pub fn is_frozen(&self) -> bool {
         matches!(self.state, RecordState::Frozen(_))
     }
@@ -81,8 +83,9 @@ impl CustomerState {
     }
 }
 
-/// Applies a step, before the events of its decision. Stage counts move with the executions, so no shard's count can
-/// become negative. Returns the change in the number of customers.
+/// Applies a merge or unlink step, before the events of its decision. Stage counts move with the
+/// executions, so no shard's count can become negative. Returns the change in the number of
+/// customers.
 ///
 /// # Errors
 /// The step cannot be read.
@@ -112,7 +115,8 @@ pub fn apply(
         Step::Unlink(step) => {
             let detach = need(step.detach.clone(), "the detach of an unlink")?;
             let (identifier, _) = merge_from(detach.merge.clone())?;
-            // The owner has made the same call on the same state, and it succeeded.
+            // This cannot fail, because the owner made the same call on the same state before
+            // proposing the step.
             drop(Arc::make_mut(&mut record.customer).unlink(&identifier));
             Arc::make_mut(&mut record.customer)
                 .activity
@@ -123,7 +127,8 @@ pub fn apply(
             let mut detached = packed_from(&detach.packed)?.customer;
             let customer = Arc::make_mut(&mut detached);
             customer.forgotten = record.customer.forgotten;
-            // A pointer has no attributes, unless a restore has left a later opt-out on it.
+            // Keep any opt-out that a restore wrote to this record while it was merged. A merged
+            // record has no other attributes.
             customer.attributes.extend(record.customer.consent());
             record.customer = detached;
             record.linking.state = RecordState::Customer;

@@ -1,7 +1,7 @@
 //! The part of linking that runs on the node that receives a request: follows pointers, and starts merges and unlinks.
 //!
-//! Pointers are never cached or shortened. A repeated signal is recognised only because it passes the record that first
-//! decided it.
+//! Pointers are never cached or shortened. A duplicate signal must visit every record in the chain,
+//! because its receipt is at whichever record first decided it.
 
 mod commands;
 
@@ -22,7 +22,7 @@ use tokio::time::Instant;
 const LONGEST_PAUSE: Duration = Duration::from_millis(100);
 /// No request is sent with less than this time left before its deadline, because its outcome would be unknown.
 const LAST_MOMENT: Duration = Duration::from_millis(20);
-/// The longest that a signal's reply waits for the merge of its claim to finish.
+/// How long a signal's reply may wait for the merge of its new identifier to finish.
 const COMPLETION_WAIT: Duration = Duration::from_secs(1);
 
 /// Why a request did not complete.
@@ -34,7 +34,7 @@ pub enum Failure {
     Refused(String),
 }
 
-/// A customer at the end of a chain of pointers.
+/// The customer that an identifier belongs to, after following all merges.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Resolved {
     /// The customer, which is empty if the identifier has no record.
@@ -59,7 +59,8 @@ pub fn address_to_first(route: &Route, signal: &mut Arc<Input>) {
     set_routing(signal, first_routing(route));
 }
 
-/// Whether the reply of a signal's first record is also the reply to its sender.
+/// Whether the reply from the record of a signal's first identifier can go straight to the sender.
+/// Otherwise a [`Router`] must take over.
 pub fn is_final(signal: &Input, reply: &Reply) -> bool {
     let is_last = history_of(signal) == v1::History::Last;
     !(is_last || matches!(reply, Reply::Link(_)) || is_queue_full(reply))
@@ -67,7 +68,8 @@ pub fn is_final(signal: &Input, reply: &Reply) -> bool {
 
 fn first_routing(route: &Route) -> Routing {
     Routing {
-        // The first identifier's record may have decided the signal before linking was turned on.
+        // If another identifier has priority, only check the first one's record for a duplicate. It
+        // may have decided the signal before linking was turned on.
         receipt_only: route.identifiers.first() != Some(&route.first),
         ..Routing::default()
     }
@@ -93,7 +95,8 @@ impl<'a> Router<'a> {
         }
     }
 
-    /// Has [`Router::send`] continue from a reply that was not [final](is_final), if there is one.
+    /// Makes [`Router::send`] start from a reply that the caller has already received, and that was
+    /// not [final](is_final).
     pub fn after(self, first_reply: Option<Reply>) -> Router<'a> {
         Router {
             first_reply,
@@ -106,7 +109,9 @@ impl<'a> Router<'a> {
         let ends_history = history_of(&signal) == v1::History::Last;
         let end = ends_history.then(|| signal.clone());
         let reply = self.deliver(settings, route, signal).await;
-        // The record with the receipt may have been merged before it fired the customer's overdue timers.
+        // The last imported signal was a duplicate, but its record may have been merged before it
+        // fired the overdue timers. Tell the current customer that the import has ended, so that
+        // they fire.
         if let (
             Some(mut end),
             Reply::Receipt(v1::Receipt {
@@ -177,7 +182,8 @@ impl<'a> Router<'a> {
                         continue;
                     }
                     at = strongest.clone();
-                    // This node and the owner may have different settings for a moment.
+                    // If linking once was not enough, back off: this node and the owner may briefly
+                    // have different identity settings.
                     if std::mem::replace(&mut has_linked, true) && self.pause().await.is_err() {
                         return MERGING;
                     }
@@ -197,7 +203,8 @@ impl<'a> Router<'a> {
         }
     }
 
-    /// Tries to claim the next identifier that the customer of a signal lacks.
+    /// Tries to reserve the signal's next unlinked identifier for its customer. This works only if
+    /// the identifier has no record yet.
     async fn claim(
         &self,
         settings: &Settings,
@@ -234,7 +241,8 @@ impl<'a> Router<'a> {
         self.connect(settings, &route.identifiers, &freeze).await
     }
 
-    /// Merges the customers of the weaker identifiers with that of the strongest, unless they conflict.
+    /// Merges the customer of each identifier with that of the first, which has the highest
+    /// priority. Returns the conflicts that prevented a merge.
     async fn connect(
         &mut self,
         settings: &Settings,
@@ -287,7 +295,8 @@ impl<'a> Router<'a> {
         self.walk(identifier, "").await?.ok_or(Failure::TimedOut)
     }
 
-    /// Like [`Router::resolve`], but returns `None` if a record on the way has the receipt of a command.
+    /// Like [`Router::resolve`], but returns `None` if a record on the way shows that the command
+    /// `command_id` has already been carried out.
     async fn walk(
         &mut self,
         start: &Identifier,
@@ -309,7 +318,8 @@ impl<'a> Router<'a> {
         }
     }
 
-    /// Merges two customers as they were read, and returns whether they are one customer now.
+    /// Merges two customers unless either's revision has changed since it was read. Returns whether
+    /// they are now one customer.
     async fn join(
         &mut self,
         settings: &Settings,

@@ -1,4 +1,5 @@
-//! Wakes the records whose memberships, notices or dates are due, including evicted ones.
+//! Re-evaluates a customer's audiences when the passage of time changes a membership, or an
+//! audience or date trigger is due. This includes evicted customers.
 
 mod sweep;
 
@@ -15,15 +16,15 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
-/// How far ahead due times are queued.
+/// Only records that are due within this period are queued in memory.
 const HORIZON: Span = Span::from_seconds(3_600);
-/// The shard is scanned again this long before the horizon.
+/// The shard is scanned again this long before the queued period ends.
 const RESCAN_MARGIN: Span = Span::from_seconds(600);
 /// How many buckets are scanned under one lock.
 const SCAN: usize = 4_096;
-/// How long a record that could not be updated is left alone.
+/// The delay before retrying a record that could not be updated.
 const RETRY: Span = Span::from_seconds(1);
-/// The longest sleep, because the confirmed time can jump.
+/// Sleeps are limited to this, so that a jump in the node's time is noticed.
 const SLEEP_MAX: Duration = Duration::from_secs(5);
 
 /// Stops queueing due times when the leadership ends.
@@ -35,7 +36,7 @@ impl Drop for Queueing<'_> {
     }
 }
 
-/// Runs while this node owns the shard.
+/// Keeps memberships up to date while this node owns the shard, once any workspace has audiences.
 pub(super) async fn run(shard: &Shard) {
     let context = &shard.context;
     let mut catalog = context.decides_with();
@@ -89,7 +90,8 @@ async fn wake_due(shard: &Shard) {
     }
 }
 
-/// Queues every bucket that is due by `horizon`. Apply queues those that change meanwhile.
+/// Queues every bucket that is due by `horizon`. Buckets that change during the scan are queued as
+/// their decisions are applied.
 async fn scan(context: &ShardContext, horizon: Time) {
     let mut from = Bound::Unbounded;
     loop {
@@ -142,13 +144,15 @@ async fn refresh(shard: &Shard, records: Vec<CustomerKey>) -> bool {
 /// Submits these inputs as background work, and returns whether all of them were decided.
 pub(super) async fn decide(shard: &Shard, inputs: Vec<(CustomerKey, Input)>) -> bool {
     let context = &shard.context;
-    // Each decision on an evicted record carries the whole record, so checkpoints must keep up.
+    // Wait for a checkpoint if the history buffer is filling up. Each decision on an evicted record
+    // adds a full copy of that record to it.
     while context.state.lock().waiting.bytes() > limits::HISTORY_WAITING_MAX / 2 {
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
     let replies = inputs.into_iter().map(|(customer, input)| {
         let (sender, reply) = oneshot::channel();
-        // A request that is not taken drops its responder, which answers that the outcome is unknown.
+        // If the request is rejected, dropping it replies with an unknown outcome, which counts as
+        // a failure below.
         let _ = shard
             .customers
             .submit_inner(customer, Arc::new(input), Responder::once(sender));

@@ -1,4 +1,5 @@
-//! Finds the records that have history beyond their workspace's period, and asks them to [expire](crate::expiry) it.
+//! Finds the records that have history older than their workspace's retention period, and asks them
+//! to [expire](crate::expiry) it.
 
 use super::Shard;
 use super::audiences::{decide, key_of};
@@ -21,7 +22,7 @@ const STEPS: i64 = 10;
 /// The interval between scans of the shard. An incomplete scan is retried sooner.
 const ROUND: Span = Span::from_seconds(86_400);
 const RETRY: Span = Span::from_seconds(600);
-/// How often the time is read, because it can jump.
+/// How often the clock is checked. One long sleep would miss a jump in the node's time.
 const TICK: Duration = Duration::from_secs(1);
 /// How many buckets are read at a time.
 const PAGE: usize = 512;
@@ -35,7 +36,7 @@ struct Due {
     moved: Vec<(ExecutionId, Identifier)>,
 }
 
-/// Runs while this node owns the shard. A change of any period starts a round at once.
+/// Scans the shard daily while this node owns it, and at once when a retention period changes.
 pub(super) async fn run(shard: &Shard) {
     let context = &shard.context;
     let mut catalog = context.decides_with();
@@ -76,7 +77,7 @@ fn periods(context: &ShardContext) -> Vec<(String, u32)> {
         .collect()
 }
 
-/// Visits every record, and returns whether all that were due have been decided.
+/// Scans every record once, and returns whether all due expiries succeeded.
 async fn round(shard: &Shard) -> Result<bool, String> {
     let (context, mut next, mut is_complete) = (&shard.context, Some(0), true);
     while let Some(from) = next {
@@ -125,8 +126,9 @@ fn find_due(context: &ShardContext, from: u64) -> Result<(Vec<Due>, Option<u64>)
     Ok((found, next))
 }
 
-/// The executions that moved to another record and ended before the cutoff. This lookup runs outside the record's turn,
-/// because the other record may be waiting to read this record.
+/// The executions that moved to another record and ended before the cutoff. This is looked up
+/// before the expiry is requested: a record that asked while handling it could deadlock with the
+/// other record reading its history.
 async fn released(context: &ShardContext, due: &Due) -> Vec<ExecutionId> {
     let (workspace, mut released) = (&*due.key.workspace, Vec::new());
     let Some(records) = context.remote.records() else {

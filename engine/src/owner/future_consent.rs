@@ -26,9 +26,10 @@ impl Shard {
     }
 }
 
-/// Runs while this node owns the shard.
+/// Backdates future-dated consent whenever [`Shard::check_time`] finds the shard's time ahead.
 pub(super) async fn run(shard: &Shard, session: &Session) {
-    // A shard's time stands still while it is ahead, and new consent gets the node's time, so one pass is enough.
+    // Scan only once per shard time. That time does not advance while it is ahead, and new consent
+    // is dated by the node's clock, so a second scan would find nothing.
     let mut checked = None;
     loop {
         session.found_ahead.notified().await;

@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 const POLL: Duration = Duration::from_millis(10);
 /// How long a handover waits for workers. The leases of longer calls pass to the next owner.
 const CALLS_WITHIN: Duration = Duration::from_secs(2);
-/// How long recording those leases may take beyond the handover's deadline.
+/// The extra time after a handover's deadline for committing the leases that workers still hold.
 pub const RECORD_LEASES_WITHIN: Duration = Duration::from_secs(1);
 
 /// Keeps a replica from starting outgoing attempts until it is dropped. Signals and timers are not affected.
@@ -43,8 +43,8 @@ impl Shard {
         }
     }
 
-    /// Sends the results that a leadership could not commit to the next owner, which may not have repeated their attempts
-    /// yet. This replaces the earlier `tasks`.
+    /// Sends the action results that this node could not commit to the next owner, in the hope that
+    /// it need not repeat those actions. Cancels any forwarding that is still running in `tasks`.
     pub(super) fn forward_results(&self, tasks: &mut JoinSet<()>) {
         *tasks = JoinSet::new();
         let Some(records) = self.runner.records() else {
@@ -78,7 +78,6 @@ impl Shard {
 }
 
 impl SendingHold {
-    /// The replica that is held.
     pub fn shard(&self) -> &Arc<Shard> {
         &self.0
     }
@@ -90,7 +89,8 @@ impl SendingHold {
             .await
     }
 
-    /// Like [`SendingHold::settled`], but gives workers the whole time, because no node may be left to take their results.
+    /// Like [`SendingHold::settled`], but waits for workers right up to `until`, because no node
+    /// may be left to take their results.
     pub async fn finished(&self, until: Instant) -> bool {
         self.settle(until, until).await
     }

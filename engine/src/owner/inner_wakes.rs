@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 use std::task::{Context, Poll, Wake, Waker};
 
-/// How often the future is polled in a row before other tasks get their turn.
+/// The maximum number of consecutive polls before yielding to other tasks.
 const POLLS: usize = 4;
 
 const POLLING: u8 = 1;
@@ -65,8 +65,8 @@ mod tests {
         }
     }
 
-    /// Polls a future that wakes itself this often, and then waits for a message. Returns how often the task was woken before
-    /// and after the message.
+    /// Polls a future that wakes itself `own_wakes` times, and then waits for a message. Returns
+    /// how often the task was woken before and after the message.
     fn wakes_of_task(mut own_wakes: usize) -> (u8, u8) {
         let (send, mut message) = tokio::sync::oneshot::channel::<()>();
         let mut future = Box::pin(absorb(std::future::poll_fn(|cx| {

@@ -33,7 +33,7 @@ async fn is_still_needed(context: &ShardContext, record: &CustomerState, retenti
     idle <= retention || end.customer.runs.iter().any(Run::is_active)
 }
 
-/// Runs while this node owns the shard.
+/// Scans the evicted customers repeatedly while this node owns the shard.
 pub(super) async fn run(context: Arc<ShardContext>, customers: Arc<ActiveCustomers>) {
     let Some(retention) = context.retention else {
         return std::future::pending().await;

@@ -1,4 +1,5 @@
-//! Detects that a shard's time is ahead, and repairs it when an operator asks.
+//! Detects that a wrong clock has left a shard's decision time in the future, and repairs it when
+//! an operator asks.
 //!
 //! Each record is repaired by a decision of its own. The shard's time goes back last, so an interrupted repair leaves the
 //! problem visible and can simply be repeated.
@@ -30,7 +31,8 @@ impl Shard {
     /// How far the shard's time is ahead of the confirmed time, if it is.
     pub fn time_ahead(&self) -> Option<Span> {
         let last_at = self.context.state.lock().last_at;
-        // A leadership that began in the future keeps that time, even if it has decided nothing.
+        // Check the leadership's clock too. If it started while the node's clock was wrong, it is
+        // ahead even before its first decision.
         let session = self.customers.session();
         let time = session.map_or(last_at, |session| session.at().max(last_at));
         let ahead = time.since(self.context.env.clock.confirmed()?);
@@ -45,7 +47,7 @@ impl Shard {
     }
 }
 
-/// Runs while this node owns the shard.
+/// Waits for repair requests, and repeats passes over the shard until its time is no longer ahead.
 pub(super) async fn run(shard: &Shard, session: &Session) {
     loop {
         session.repair_wanted.notified().await;
@@ -62,11 +64,12 @@ pub(super) async fn run(shard: &Shard, session: &Session) {
     }
 }
 
-/// Repairs the records that are ahead or, if there are none, the shard's own time.
+/// Repairs the records that have future times or, if there are none, the shard's own time.
 async fn pass(shard: &Shard, session: &Session) -> Result<(), String> {
     let context = &shard.context;
     let is_ahead = || session.at().since(context.env.clock.now()) > NEGLIGIBLE;
-    // Decisions with the old time may still be on their way, so the pass that rewinds the session is never the last.
+    // Decisions dated by the old clock may still be in flight and be missed by this pass. If the
+    // clock had to be rewound, another pass must follow.
     let was_ahead = is_ahead();
     session.rewind();
     proposer::commit(&shard.group, stored::CatalogAt::default()).await?;
@@ -75,7 +78,7 @@ async fn pass(shard: &Shard, session: &Session) -> Result<(), String> {
     })
     .await?;
     let is_clean = !was_ahead && pass.found == 0;
-    // A merge may have brought in a record from a shard that is still ahead.
+    // Check the clock again: merging in a record from an unrepaired shard pushes it forward.
     if is_clean && !is_ahead() {
         let entry = stored::CatalogAt {
             at: session.at().0,
@@ -88,7 +91,7 @@ async fn pass(shard: &Shard, session: &Session) -> Result<(), String> {
     Ok(())
 }
 
-/// Whether a record has something that is later than the given time.
+/// Tests whether a record has a timestamp later than the given time.
 type IsAhead = fn(&CustomerState, Time) -> bool;
 
 /// How many records one pass over a shard found, and how many of those refused the input.
@@ -98,7 +101,7 @@ pub(super) struct Pass {
     pub refused: usize,
 }
 
-/// Gives an input to every record that is ahead, and waits for the decisions.
+/// Submits `input` to every record that `is_ahead` selects, and waits for the replies.
 pub(super) async fn decide_all(
     shard: &Shard,
     input: Input,
@@ -140,7 +143,7 @@ pub(super) async fn decide_all(
     }
 }
 
-/// The records under these hashes that are ahead, including evicted ones.
+/// The records with these hashes that `is_ahead` selects, including evicted ones.
 fn records_ahead(
     context: &ShardContext,
     hashes: &[u64],

@@ -17,9 +17,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Buckets read under one lock.
+/// How many buckets are copied each time the shard's lock is held.
 const PAGE: usize = 1_024;
-/// Messages that a shard discards at once.
+/// How many messages a shard discards concurrently.
 const AT_ONCE: usize = 128;
 /// How long a discard waits for attempts that started before the pause, in case they fail and must be discarded too.
 const RUNNING_WITHIN: Duration = Duration::from_secs(15);
@@ -29,8 +29,8 @@ const RETRY: Duration = Duration::from_millis(200);
 const DISCARDED: &str = "discarded while sending was paused";
 
 impl Shard {
-    /// Visits the pending outgoing actions of a scope, in the buckets that are `wanted`. Returns false if some could not be
-    /// read in time. This blocks.
+    /// Visits the pending outgoing actions of the workspaces in `scope`, in the buckets that are
+    /// `wanted`. Returns false if some could not be read in time. This blocks.
     fn each_message(
         &self,
         scope: &str,
@@ -77,7 +77,8 @@ impl Shard {
         outlet.is_running(&(customer, key, message.number)) || self.work.is_leased(message)
     }
 
-    /// Counts the messages of a scope, or only its emails with one template. This blocks until `until` at the latest.
+    /// Counts the waiting and in-flight messages of the workspaces in `scope`, or only the emails
+    /// that use `template`. Blocks, and returns a partial count if it reaches `until`.
     pub fn count_messages(
         &self,
         scope: &str,
@@ -111,14 +112,16 @@ impl Shard {
         status
     }
 
-    /// How many messages this replica discarded, once it has finished a scope's current discard.
+    /// How many messages this replica discarded for the current sending pause of `scope`; `None`
+    /// until it has finished.
     pub fn discarded(&self, scope: &str) -> Option<u64> {
         let current = self.context.view().sending.get(scope)?.revision;
         let (revision, count) = *self.discards.lock().get(scope)?;
         (revision == current).then_some(count)
     }
 
-    /// Carries out the catalog's discards until the leadership ends. A new owner starts an unfinished one again.
+    /// Discards waiting messages whenever a sending pause in the catalog asks for it. If the
+    /// leadership ends first, the next owner starts again.
     pub(super) async fn run_discards(self: Arc<Self>) {
         let mut catalog = self.context.decides_with();
         loop {
@@ -135,7 +138,7 @@ impl Shard {
                 let finished = (pause.revision, count);
                 self.discards.lock().insert(scope.clone(), finished);
             }
-            // The context keeps the sender alive.
+            // This cannot fail, because the context holds the sender.
             let _ = catalog.changed().await;
         }
     }
@@ -210,8 +213,8 @@ impl Shard {
         false
     }
 
-    /// A listed message with its current attempt, unless it has been settled. A message that a merge has moved is returned
-    /// as listed.
+    /// Rereads a message to get its current attempt number. Returns `None` if it is no longer
+    /// pending, and `listed` unchanged if a merge has moved its execution.
     fn still_pending(&self, listed: &WorkItem) -> Option<WorkItem> {
         let (who, id) = (&listed.customer, listed.execution());
         let state = self.context.state.lock();

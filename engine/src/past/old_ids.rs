@@ -1,7 +1,8 @@
 //! Finds a signal by its ID once the receipt index may have dropped it.
 //!
-//! A shard keeps a fingerprint of each such ID for the customers that imports have reached, and extends their lists as more IDs
-//! age. Every match is checked against history, so erasure and expiry need not update the lists.
+//! For each customer that an import touches, the shard caches a list of fingerprints of their older
+//! signal IDs, and extends it as more IDs leave the index. Every match is checked against history,
+//! so erasure and expiry need not update the lists.
 
 use crate::history::id_hash;
 use crate::shard::context::ShardContext;
@@ -15,19 +16,19 @@ use std::sync::Arc;
 
 /// The receipt index is relied on for at most this long, because it drops its older days if it runs out of space.
 const INDEXED: Span = Span::from_seconds(86_400);
-/// The memory that one shard's lists may take. Only a single list can be larger.
+/// The memory limit of one shard's cache. A list that exceeds it alone is still cached.
 const CACHE_BYTES: usize = 8 << 20;
-/// The memory of an empty list.
+/// The approximate size of an empty [`List`], in bytes.
 const LIST_BYTES: usize = 96;
 
-/// The old IDs of one customer.
+/// One customer's signal IDs that may have expired from the receipt index.
 #[derive(Clone, Default)]
 struct List {
-    /// Fingerprints and their log indexes, in order.
+    /// The low 64 bits of each ID's hash, with its log index. Sorted.
     ids: Vec<(u64, u64)>,
     /// The log index at which the next read starts.
     next: u64,
-    /// When further IDs may have left the receipt index.
+    /// After this time the list must be extended, because more IDs may have left the receipt index.
     valid_until: Time,
 }
 
@@ -45,7 +46,7 @@ impl List {
     }
 }
 
-/// A shard's lists, by customer hash.
+/// A shard's cache of old signal IDs, by customer hash.
 #[derive(Default)]
 pub(crate) struct OldIds {
     lists: BTreeMap<u64, Arc<List>>,
@@ -76,7 +77,8 @@ impl OldIds {
     }
 }
 
-/// The first old decision with this ID from the log index `from` on, and its index. Blocks.
+/// Finds the original decision for a signal ID that the receipt index may have dropped, from log
+/// index `from` on. Returns it with its index. Blocks.
 pub(crate) fn find(
     context: &ShardContext,
     hash: u64,

@@ -1,23 +1,25 @@
-//! Lets the inputs that a scheduler sends in one turn end that turn as soon as they have all been decided.
+//! Releases a scheduler's concurrency permit as soon as every input that it sent under that permit
+//! has been decided.
 
 use parking_lot::Mutex;
 use std::sync::Arc;
 use tokio::sync::{Notify, OwnedSemaphorePermit};
 
-/// A handle that each input of a scheduler's turn holds until it is decided. The turn ends when the last handle is dropped.
+/// A permit that a group of scheduled inputs share through an `Arc`. Each input drops its reference
+/// once it is decided, and the last one releases the permit.
 pub(crate) struct Share {
     permit: Mutex<Option<OwnedSemaphorePermit>>,
     ended: Arc<Notify>,
 }
 
 impl Share {
-    /// Holds a turn's permit, and notifies `ended` when it is dropped.
+    /// Wraps `permit`. `ended` is notified when the last reference is dropped.
     pub(crate) fn new(permit: OwnedSemaphorePermit, ended: Arc<Notify>) -> Arc<Share> {
         let permit = Mutex::new(Some(permit));
         Arc::new(Share { permit, ended })
     }
 
-    /// Returns the permit without waiting for the inputs.
+    /// Releases the permit now, without waiting for the inputs.
     pub(crate) fn release(&self) {
         *self.permit.lock() = None;
     }

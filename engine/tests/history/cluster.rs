@@ -232,7 +232,8 @@ async fn a_third_replica_gets_everything_though_the_snapshot_breaks_off() {
     send(&nodes, &mut shop, &evicted[..2], "leaves").await;
     agree(&nodes).await;
 
-    // Without its checkpoints, it rebuilds its state from that history.
+    // Delete the third node's checkpoints. It must rebuild its state from the history that it
+    // received.
     let last = nodes[2].checkpoint_and_purge().await;
     let third = nodes.pop().expect("the third");
     let place = third.stop().await;
@@ -244,7 +245,7 @@ async fn a_third_replica_gets_everything_though_the_snapshot_breaks_off() {
     acquaint(&nodes);
     agree(&nodes).await;
 
-    // It joins again from scratch after its history has been deleted.
+    // Delete all of the third node's data, and have it join from scratch as node 4.
     let place = nodes.pop().expect("the third").stop().await;
     place.store().forget_shard(SHARD).expect("it is forgotten");
     for folder in ["checkpoints", "log"] {

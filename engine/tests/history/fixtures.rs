@@ -276,13 +276,13 @@ pub fn cover(at: Position) -> cluster::Cover {
     }
 }
 
-/// Makes decisions on a replica's state.
+/// Generates decisions for a shop journey from a replica's state, as an owner would.
 pub struct Shop {
     journey: Compiled,
     counter: u64,
     began: Time,
     noise: u64,
-    /// Bytes of data of each signal.
+    /// The size of each signal's data, in bytes.
     pub padding: usize,
 }
 
@@ -472,7 +472,8 @@ impl TestShard {
         self.follow(replica, u64::MAX);
     }
 
-    /// Creates thirty customers. Each ten include active, ended and evicted ones, and all have an unmatched signal.
+    /// Creates thirty customers, each with an unmatched signal. Of every ten, three are active,
+    /// three have ended and four are evicted.
     pub fn usual(&mut self) {
         self.send(0..30, "shop.opened");
         self.send(0..30, "shop.sang");

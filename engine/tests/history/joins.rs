@@ -161,7 +161,8 @@ fn history_may_be_ahead_of_the_state() {
     assert_eq!(ended(&joins), ended(&reference));
     joins.store().sound().expect("nothing is lost");
 
-    // A checkpoint halfway neither moves the mark back nor duplicates history.
+    // A checkpoint taken while catching up must neither move the history's position back nor
+    // duplicate records.
     source.follow(&joins, snapshot.0.index + 3);
     assert_eq!(joins.machine.waiting_bytes(), 0);
     joins.checkpoint();
@@ -271,7 +272,7 @@ fn a_local_checkpoint_may_precede_the_snapshot() {
     back.take(&source.first, snapshot.0);
     back.checkpoint();
     assert_eq!(back.machine.history_upto(), Some(snapshot.0));
-    // The snapshot is never installed, because the log has overtaken it.
+    // The replica catches up from the log, so the snapshot's state is never installed.
     source.usual();
     source.follow_all(&back);
     back.is_like(&source.first, CUSTOMERS);
@@ -422,7 +423,8 @@ fn forgetting_one_shard_leaves_the_others() {
     assert_eq!(before, source.first.everything(CUSTOMERS));
 }
 
-/// The lost indexes are reused by entries that the shard never sees.
+/// A truncated log is detected even if entries that don't change the shard have reused the lost
+/// indexes.
 #[test]
 fn a_log_that_lost_what_history_has_is_noticed() {
     let mut source = TestShard::new();

@@ -1,4 +1,4 @@
-//! Invalid pieces are rejected with a reason, and have no effect.
+//! Tests that an invalid piece of a history transfer is rejected with a reason, and has no effect.
 
 use super::fixtures::*;
 use bytes::Bytes;
@@ -28,7 +28,7 @@ fn items(piece: &HistoryPiece) -> Vec<Item> {
     items.collect()
 }
 
-/// The piece with its items changed.
+/// Re-encodes a piece after applying `change` to each of its items.
 fn with(piece: &HistoryPiece, change: impl FnMut(&mut Item)) -> Vec<u8> {
     let mut all = items(piece);
     all.iter_mut().for_each(change);
@@ -250,7 +250,7 @@ fn a_replica_refuses_to_send_history_that_it_lacks() {
         .machine
         .history_after(None, position(at.index + 3));
     assert!(further.is_err_and(|why| why.contains("history of shard 3 ends at entry")));
-    // An up-to-date replica receives only the mark.
+    // An up-to-date replica receives only the final item, which holds the log position.
     let pieces = source.first.pieces(Some(at), at);
     let all: Vec<Item> = pieces.iter().flat_map(|p| items(&opened(p))).collect();
     assert!(matches!(&all[..], [Item::Mark(_)]), "{all:?}");

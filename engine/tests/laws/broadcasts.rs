@@ -1,4 +1,4 @@
-//! What broadcasts leave in a customer's record.
+//! Tests how much broadcasts add to the size of a customer's record.
 
 use crate::engine::Engine;
 use crate::script::{self, Step, WORKSPACE};

@@ -40,7 +40,7 @@ use tokio_util::sync::CancellationToken;
 
 /// The longest that the shard's tasks sleep before they read the clock again.
 const LONGEST_SLEEP: Duration = Duration::from_secs(5);
-/// A shard that applies nothing for this long is asleep.
+/// If the shard applies nothing for this long, its tasks are assumed to be waiting on timers.
 const PAUSE: Duration = Duration::from_millis(10);
 const DEADLINE: Duration = Duration::from_secs(60);
 
@@ -67,7 +67,8 @@ impl Engine {
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(b"laws"));
         let runtime = builder.enable_time().start_paused(true).build();
         let runtime = runtime.expect("a runtime");
-        // A leadership's first decision is later than the entry that opens it.
+        // Start a millisecond early, because a leadership dates its decisions after its first log
+        // entry, and scripts must be able to decide at exactly `script::start()`.
         let clock = Arc::new(AtomicI64::new(script::start().0 - 1_000));
         let (views, may_own) = (watch::Sender::default(), watch::Sender::new(true));
         let surroundings = Arc::new(Surroundings::default());
@@ -133,7 +134,8 @@ impl Engine {
         engine
     }
 
-    /// Takes a step, and returns the reply to a signal or command. A step that makes no sense now does nothing.
+    /// Performs one step of a script, and returns the reply to a signal or command. A step that
+    /// does not apply, such as a command without an execution, is skipped.
     pub fn perform(&mut self, step: &Step) -> Option<Reply> {
         let (at, identity) = (self.now().0, script::identity());
         let by = By {
@@ -196,7 +198,8 @@ impl Engine {
                     self.run(async { self.router().merge(&identity, (from, into), by, &id).await });
                 merged.expect("the merge completes");
             }
-            // A customer's key cannot be unlinked.
+            // Ignore the result, because a script may try to unlink a customer's key, which is
+            // refused.
             Step::Unlink(who) => _ = self.run(async { self.router().unlink(who, &by, &id).await }),
             Step::Broadcast(name) => crate::broadcasts::send(self, name),
             Step::ContactPolicy(_) => {}
@@ -217,7 +220,8 @@ impl Engine {
         self.clock.fetch_max(to.0, Relaxed);
     }
 
-    /// Edits the catalog, whose position has already been raised, and waits for any sweep.
+    /// Advances the catalog's position, applies `edit`, and waits until audiences have been
+    /// recomputed.
     pub fn change_catalog(&mut self, edit: impl FnOnce(&mut CatalogState)) {
         self.catalog.position += 1;
         edit(&mut self.catalog);

@@ -1,6 +1,6 @@
-//! Laws that are checked on the real engine, with seeded random scripts and a virtual clock.
+//! Property tests ("laws") of the real engine, with seeded random scripts and a virtual clock.
 //!
-//! `SOJOURN_SEEDS=1..2001` runs other seeds. A failing script is shortened and printed.
+//! `SOJOURN_SEEDS=1..2001` runs other seeds. A failing script is shrunk and printed.
 
 mod broadcasts;
 mod engine;
@@ -10,7 +10,7 @@ mod script;
 mod simulator;
 mod surroundings;
 
-// The generators are shared with the laws of the `journey` crate, which use more of them.
+// The generators are shared with the property tests of the `journey` crate, which use more of them.
 #[allow(dead_code)]
 #[path = "../../../journey/tests/laws"]
 mod generators {
@@ -34,7 +34,7 @@ fn seeds() -> std::ops::Range<u64> {
     seeds.expect("SOJOURN_SEEDS is a range such as 1..2001")
 }
 
-/// Checks a law on one generated script per seed.
+/// Checks a property on one generated script per seed, and shrinks a script that fails.
 fn check(
     generate: impl Fn(&mut Random) -> Vec<Step>,
     mut law: impl FnMut(&[Step]) -> Result<(), String>,

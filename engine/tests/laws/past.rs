@@ -1,4 +1,6 @@
-//! Laws about a customer's past: when you ask and how it arrived do not matter, and nobody active is idle.
+//! Property tests of conditions on a customer's history. Results must not depend on when a
+//! definition was saved or how the signals arrived, and `idle` must never fire for an active
+//! customer.
 
 use crate::engine::Engine;
 use crate::generators::audiences::oracle::{Condition, DAY, HOUR, KINDS, PLANS};
@@ -23,7 +25,8 @@ fn customer(number: usize) -> Identifier {
     Identifier::new(IDENTIFIERS[number], "ann").expect("an identifier")
 }
 
-/// A journey that waits for three days without a login. Every customer is `known`, but the summary cannot test that.
+/// A journey that waits for three days without a login. `customer.known` is always true; it serves
+/// to make a filter that the activity summary cannot evaluate.
 fn journey(random: &mut Random, entry: &str, has_instances: bool) -> Step {
     let key = if has_instances {
         "instance_key: signal.data.cart"
@@ -58,8 +61,9 @@ pub fn definitions(random: &mut Random, entry: &str) -> Vec<Step> {
     steps
 }
 
-/// Signals of three customers, each with its own time. Some link two of them, and an attribute gets all of them recorded.
-/// Unless they are `punctual`, some are late or imported, and there are manual merges.
+/// Random signals for three customers, at distinct times. Some link two customers, and all set an
+/// attribute so that they are always recorded. Unless `punctual` is set, some are late or imported,
+/// and there are manual merges.
 pub fn events(random: &mut Random, punctual: bool) -> Vec<Step> {
     let (mut steps, mut now) = (Vec::new(), script::start());
     for number in 0..8 + random.below(16) {
@@ -106,7 +110,7 @@ pub fn perform(engine: &mut Engine, step: &Step) {
     assert!(!is_refused, "{step} got {reply:?}");
 }
 
-/// The customer of each identifier after the steps.
+/// Runs the steps on a new engine, and returns the customer of each identifier.
 fn outcome<'a>(steps: impl IntoIterator<Item = &'a Step>) -> Vec<CustomerState> {
     let mut engine = Engine::start();
     steps
@@ -156,7 +160,8 @@ fn when_you_ask_does_not_matter() {
 fn when_you_ask_does_not_matter_across_unlinks_and_broadcasts() {
     let audience =
         |name, when: &str| Step::SaveAudience(name, format!("audience: {name}\nwhen: \"{when}\""));
-    // The customers have the same age, because an unlink does not make anyone younger.
+    // Give all customers the same first-seen time, because an unlink does not undo a merge's effect
+    // on that time.
     let mut setup = Vec::from([0, 1, 2].map(|n| {
         Step::Send(Signal {
             time: Some(script::start().plus(Span::from_seconds(-10 * DAY))),
@@ -186,7 +191,8 @@ fn when_you_ask_does_not_matter_across_unlinks_and_broadcasts() {
 
 /// Checks that a script gives the same results with its definitions before and after its events.
 fn ask_before_and_after(setup: &[Step], generate: impl Fn(&mut Random) -> Vec<Step>) {
-    // An imported signup then shows from when `idle` counts.
+    // These imported signups enter the journey afterwards. Their timers reveal the time from which
+    // `idle` counts.
     let signups = [0, 1, 2].map(|n| {
         Step::Send(Signal {
             time: Some(script::start()),
@@ -240,20 +246,21 @@ fn the_route_does_not_matter() {
             .iter()
             .flat_map(|s| [wait(s), send(s, false)])
             .collect());
-        // A file of history, part of which is imported again.
+        // Import the signals as history, and every third one a second time.
         let rows = signals.iter().chain(signals.iter().step_by(3));
         let imported = run(afterwards()
             .chain(rows.map(|s| send(s, true)))
             .chain([END])
             .collect());
-        // A backlog of webhooks or an ordinary import, in any order.
+        // Send the signals late and shuffled, as a backlog of webhooks would arrive.
         let shuffled = Random(signals.len() as u64).some(&signals, signals.len());
         let late = run(afterwards()
             .chain(shuffled.iter().map(|s| send(s, false)))
             .collect());
         same([&live, &imported], profile)?;
         same([&live, &late], profile)?;
-        // An imported merge may choose another of two runs, because their overdue timers have yet to fire.
+        // Compare executions only for unmerged customers. A merge during an import may keep a
+        // different execution, because overdue timers have not fired yet.
         same([&live, &imported], |record| {
             match record.customer.links.linked.is_empty() {
                 true => periods(record),
@@ -263,7 +270,7 @@ fn the_route_does_not_matter() {
     });
 }
 
-/// Events with holds, and a migration to another filter.
+/// A script whose executions are held, resumed and migrated to a version with a different filter.
 fn interrupted(random: &mut Random) -> Vec<Step> {
     let has_instances = random.one_in(3);
     let mut steps = events(random, false);
@@ -290,7 +297,7 @@ fn interrupted(random: &mut Random) -> Vec<Step> {
     steps
 }
 
-/// Whether a signal is activity for one instance of the journey with this text.
+/// Whether a signal resets the idle timer of `instance`, in the journey whose source is `text`.
 fn is_activity(signal: &Signal, text: &str, instance: Option<&String>) -> bool {
     let is_for_another =
         matches!(signal.data.get("cart"), Some(Value::String(cart)) if Some(cart) != instance);
@@ -326,7 +333,8 @@ fn nobody_active_is_idle() {
                         EventKind::Migrated(migrated) => *version = migrated.version,
                         EventKind::Moved { to, .. } if to == "dormant" => {
                             fired += 1;
-                            // A quiet period of the past is replayed before the signal that ends it.
+                            // During an import, an overdue idle timer fires before the current
+                            // step's signal is processed, so that signal does not count.
                             let is_live = event.at == decision.at;
                             let mut known = steps[..number + usize::from(is_live)].to_vec();
                             known

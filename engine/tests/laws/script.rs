@@ -1,4 +1,5 @@
-//! Scripts that the engine and the simulator can both perform, made from the scenarios of the `journey` crate's laws.
+//! Scripts that the engine and the simulator can both perform, made from the scenarios of the
+//! `journey` crate's property tests.
 
 use crate::generators::audiences::steps;
 use crate::generators::scenario::{self, Row, Scenario};
@@ -17,7 +18,7 @@ use std::fmt;
 
 pub const WORKSPACE: &str = "laws";
 const DAY: i64 = 86_400;
-/// The linked identifiers, strongest first.
+/// The names of the linked identifiers, in order of priority.
 pub const IDENTIFIERS: [&str; 3] = ["user", "account", "device"];
 
 #[derive(Clone, Debug)]
@@ -155,7 +156,7 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
         padded: random.one_in(2),
         ..Disguise::default()
     };
-    // Other patterns make the migration read the earlier signals.
+    // Give version 2 different signal patterns, so that the migration has to read earlier signals.
     let mut next = scenario.journey.clone();
     let ways = next.stages.iter_mut().flat_map(|stage| &mut stage.ways);
     for (_, kinds) in ways.flat_map(|way| &mut way.list) {
@@ -184,7 +185,8 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
     let mut script = vec![
         Step::ContactPolicy(scenario.policy),
         Step::Publish("j", scenario.journey.text(Disguise::default())),
-        // Whether a signal from before the entry is recorded decides whether it can count again.
+        // Send a signal before the customer enters. Both sides must agree on whether it is
+        // recorded, because that decides whether a redelivery is a duplicate.
         send("early", "a", &Row::random(random), None),
     ];
     for scenario::Step { at, who, what } in scenario.steps {
@@ -223,7 +225,8 @@ pub fn journeys(random: &mut Random) -> Vec<Step> {
 
 /// Random audiences and three customers, with late and imported signals, merges, unlinks, date entries and a capped entry.
 ///
-/// The engine handles a timer and a notice of the same instant in either order, so the waits never end with a period.
+/// If a timer and an audience change are due at the same instant, the engine may handle either
+/// first. The journeys wait an odd time (7207s) so that the two never coincide.
 pub fn audiences(random: &mut Random) -> Vec<Step> {
     const NAMES: [&str; steps::AUDIENCES] = ["first", "second", "third"];
     let journey = |name, rules: &str, transition: &str| {
@@ -236,7 +239,8 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
     let rules =
         |name| format!("entry: [{{ joins: {name}, per_day: 99 }}]\nexit: [{{ leaves: {name} }}]");
     let mut script = Vec::from(NAMES.map(|name| journey(name, &rules(name), "")));
-    // Only signals change this audience, so no two customers compete for a place at the same instant.
+    // Only signals change this audience, so no two customers compete for a place under the entry
+    // cap at the same instant.
     let paying = "audience: paying\nwhen: customer.plan == 'pro'\nsettle: 0s";
     script.push(Step::SaveAudience("paying", paying.to_owned()));
     let capped = "entry: [{ joins: paying, per_day: 1, at_most: 2 }]";
@@ -290,7 +294,8 @@ pub fn audiences(random: &mut Random) -> Vec<Step> {
             steps::Step::Sweep => continue,
         });
         if matches!(script.last(), Some(Step::Send(sent)) if sent.identifiers.len() > 1) {
-            // The engine tells later signals from the one that caused a merge by their time.
+            // Advance the clock after a merge, because the engine uses time to distinguish the
+            // signal that caused it from later ones.
             now = now.plus(Span::from_seconds(1));
             script.push(Step::Advance(now));
         }

@@ -1,6 +1,7 @@
 //! The simulator and the engine give the same receipts and events.
 //!
-//! The results of actions come from outside the engine, so it receives those that the simulator's outbox decides.
+//! The engine under test runs no actions. It is given the action results that the simulator
+//! produces.
 
 use crate::engine::{Engine, Timelines};
 use crate::random::Random;
@@ -39,7 +40,8 @@ fn the_engine_and_the_simulator_agree_on_audiences() {
     );
 }
 
-/// Only the engine's catalog lets a plan skip definitions, so the simulator shows what the full plan would be.
+/// The engine has a fast path that skips the definitions of simple journeys. The simulator does
+/// not, so it serves as the reference.
 #[test]
 fn the_shortcut_for_plain_journeys_changes_no_receipt_or_event() {
     let publish = |rules: &str| {
@@ -79,7 +81,8 @@ fn the_shortcut_for_plain_journeys_changes_no_receipt_or_event() {
     assert!(catalog.is_plain("j") && !catalog.may_start("x.paid"));
 }
 
-/// Checks the law, and that the scripts have caused the `expected` receipts and events.
+/// Checks that the engine and the simulator agree, and that the scripts covered the `expected`
+/// kinds of receipt and event.
 fn check_agreement(generate: fn(&mut Random) -> Vec<Step>, expected: &[&str]) {
     let mut seen = BTreeSet::new();
     crate::check(generate, |steps| agree(steps, &mut seen));
@@ -104,7 +107,8 @@ fn same<T: PartialEq + Debug>(
 #[derive(Default)]
 struct Log {
     timelines: Timelines,
-    /// The results that the engine has yet to receive, once per event. It must ignore the repetitions.
+    /// The simulator's action results, to be submitted to the engine. A result is listed once for
+    /// each event that it caused, so the engine must ignore duplicates.
     results: Vec<(Time, Identifier, Input)>,
 }
 
@@ -151,7 +155,8 @@ fn agree(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
     for step in steps {
         match step {
             Step::Advance(to) => now = now.max(*to),
-            // Shortening a script can put a signal in the future, where only the simulator's clock would follow it.
+            // Shrinking a script can leave a signal dated in the future. Skip it, because the
+            // simulator would advance its clock to that time and the engine would not.
             Step::Send(signal) if signal.time > Some(now) => {}
             _ => perform(step, &mut simulation, &mut engine, seen)?,
         }
@@ -199,7 +204,7 @@ fn agree(steps: &[Step], seen: &mut BTreeSet<String>) -> Result<(), String> {
     Ok(())
 }
 
-/// Takes a step on both sides, and compares their replies.
+/// Performs a step on the engine and the simulator, and compares their replies.
 fn perform(
     step: &Step,
     simulation: &mut Simulation<'_>,
@@ -259,7 +264,8 @@ fn perform(
                 None => None,
                 Some(Reply::Receipt(_)) => Some(Ok(())),
                 Some(Reply::Refused(text)) => Some(Err(decide::Refusal { text })),
-                // Shortening a script can remove the version that it migrates to.
+                // Shrinking a script can remove the step that publishes a migration's target
+                // version.
                 Some(Reply::Overloaded {
                     cause: "catalog", ..
                 }) if matches!(simulated, Some(Err(_))) => return Ok(()),

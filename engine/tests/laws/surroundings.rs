@@ -25,7 +25,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-/// The only shard, which has every record.
+/// Routes every request to the test's only shard.
 #[derive(Default)]
 pub struct Loopback(pub OnceLock<Weak<Shard>>);
 

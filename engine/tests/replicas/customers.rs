@@ -25,7 +25,7 @@ const FOUR: [Which; 4] = [
     ("other", None, 1),
 ];
 
-/// Builds a part that applies these events to another execution.
+/// Builds a decision part from `events`, rewritten to belong to the given execution.
 fn part_of(events: &[Event], (journey, instance, run): Which) -> DecisionPart {
     let mut events = events.to_vec();
     for event in &mut events {
@@ -49,7 +49,7 @@ fn part_of(events: &[Event], (journey, instance, run): Which) -> DecisionPart {
     }
 }
 
-/// How many events each of the four has seen.
+/// The number of events in each of the [`FOUR`] executions.
 fn seen(known: &CustomerState) -> [u64; 4] {
     FOUR.map(|(journey, instance, run)| {
         let execution = known.execution(journey, instance, run);

@@ -23,7 +23,7 @@ pub(super) struct Address {
     pub term: u64,
     /// The hash of each spelling.
     pub hashes: Vec<String>,
-    /// Whether the text is clearly an address, and not a colleague's.
+    /// Whether the text is clearly an address, and is not in a staff field such as `owner_email`.
     pub is_evident: bool,
     /// How the data relates to the person who has this address.
     pub relation: Match,
@@ -34,10 +34,10 @@ pub(super) struct Address {
 pub struct Content {
     workspace: String,
     pub(super) identifiers: BTreeSet<u64>,
-    /// The values in fields for a person.
+    /// The hashed values of fields that refer to a person, such as `requested_by`.
     pub(super) personal: BTreeSet<u64>,
     pub(super) loose: BTreeSet<u64>,
-    /// The terms of each field's name, and of its value under that name.
+    /// For each field, the hash of its name and the hash of its name and value together.
     pub(super) named: BTreeSet<(u64, u64)>,
     /// Like `named`, but with the stem of each field's name.
     pub(super) stems: BTreeSet<(u64, u64)>,
@@ -45,7 +45,7 @@ pub struct Content {
 }
 
 impl Content {
-    /// Reads a text, which may be JSON or a form.
+    /// Extracts the identifiers and addresses from `text`, which may be JSON or URL-encoded.
     pub fn of(workspace: &str, text: &str) -> Content {
         let mut content = Content {
             workspace: workspace.to_owned(),
@@ -78,7 +78,8 @@ impl Content {
                     bystander = Some(name);
                 }
             }
-            // Read the query under the bystander's field name, so that their address is not mistaken for the customer's.
+            // The query has a field for someone else, such as `referrer`. Scan its raw text under
+            // that name, so that their address is not mistaken for the customer's.
             if let Some(name) = bystander {
                 self.add_text(names[1], path);
                 return self.add_text(&name, query);
@@ -213,7 +214,8 @@ fn has_enough_digits(text: &str) -> bool {
     text.matches(char::is_numeric).count() >= PHONE_DIGITS
 }
 
-/// The email addresses in a text, whatever surrounds them. OData's annotations only look like addresses.
+/// Finds the email addresses anywhere in a text. Skips keys such as `name@odata.type`, which only
+/// look like addresses.
 fn emails(text: &str) -> impl Iterator<Item = String> {
     let is_domain = |domain: &str| domain.contains('.') && !domain.starts_with("odata.");
     text.split(|c: char| !c.is_alphanumeric() && !"@._+-'".contains(c))

@@ -1,4 +1,5 @@
-//! Compares the details of records that share an identifier, to tell one person from two.
+//! Compares the details of records that share an identifier, to decide whether they belong to the
+//! same person.
 
 use sojourn_proto::v1;
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,7 +9,7 @@ pub(super) const WANTED: &str = "=";
 /// The most values of one kind that are compared.
 const VALUES: usize = 16;
 
-/// A record's values of each kind, such as the words of its name.
+/// A record's personal details by kind: name (as separate words), date of birth, email and phone.
 #[derive(Debug, Default)]
 pub struct Details(BTreeMap<String, BTreeSet<String>>);
 

@@ -5,13 +5,13 @@ use crate::erasure::fields::names_person;
 use sojourn_proto::cluster::CarrierIdentity;
 use sojourn_proto::v1::Identifier;
 
-/// A customer who has the address as their own.
+/// One of the customers who share the address that was searched for.
 pub struct Member<'a> {
     /// The customer's key.
     pub key: &'a Identifier,
-    /// Whether the address leads to this customer.
+    /// Whether looking up the address as an identifier finds this customer.
     pub is_named: bool,
-    /// What linking knows about the customer.
+    /// The customer's identifiers and link conflicts.
     pub identity: &'a CarrierIdentity,
 }
 
@@ -19,7 +19,8 @@ fn overlap(one: &[Identifier], other: &[Identifier]) -> bool {
     one.iter().any(|identifier| other.contains(identifier))
 }
 
-/// Whether an erased person had another value of an identifier that names this customer.
+/// Whether this customer and an erased person have different values for the same identifier, such
+/// as two member IDs, and so are different people.
 pub fn differs_from(identity: &CarrierIdentity, erased: &Person) -> bool {
     let mut own = identity.stronger.iter();
     own.any(|one| erased.has_other_value(&one.name, &one.value))
@@ -35,7 +36,7 @@ impl Member<'_> {
         overlap(&self.identity.stronger, &other.identity.stronger)
     }
 
-    /// Why linking would not merge two of the customers.
+    /// Why the linking rules would refuse to merge this customer with `other`, if they would.
     fn conflict(&self, other: &Member<'_>, all: &[Member<'_>]) -> Option<String> {
         let (ours, theirs) = (self.identity, other.identity);
         if overlap(&ours.apart, &theirs.owned) || overlap(&ours.owned, &theirs.apart) {
@@ -54,7 +55,8 @@ impl Member<'_> {
         Some(format!("the records differ in {name}"))
     }
 
-    /// Why this customer counts as a separate person. `has_lost_one` says that another member has been erased.
+    /// Why this customer counts as a different person from the others who share the address, if
+    /// they do. `has_lost_one` is true if one of those others has already been erased.
     pub fn why_separate(&self, all: &[Member<'_>], has_lost_one: bool) -> Option<String> {
         let named = all.iter().find(|member| member.is_named);
         if let Some(named) = named.filter(|named| self.is_linked_with(named)) {

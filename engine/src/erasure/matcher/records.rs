@@ -20,7 +20,7 @@ use sojourn_proto::stored::cause::Cause;
 use sojourn_proto::v1::{self, RecordMatch};
 use std::collections::BTreeSet;
 
-/// Every spelling of a phone number ends in this many of the same digits.
+/// However a phone number is formatted, this many trailing digits stay the same.
 const LAST_DIGITS: usize = 7;
 
 type Verdict = (RecordMatch, String);
@@ -33,13 +33,13 @@ pub struct Wanted<'a> {
     address: Option<String>,
     /// Every normalised spelling of the address.
     forms: BTreeSet<String>,
-    /// Finds the history that may hold the address, without decoding it.
+    /// A prefilter that tests encoded history for the address, so that most records need no
+    /// decoding.
     hint: Option<Regex>,
     person: Person,
 }
 
 impl<'a> Wanted<'a> {
-    /// Prepares a search.
     pub fn new(definitions: Definitions<'a>, identifier: &'a Identifier) -> Wanted<'a> {
         let Definitions {
             workspace, state, ..
@@ -158,11 +158,13 @@ impl<'a> Wanted<'a> {
                     && address_of(one).is_none()
             })
         };
-        // A record that linking leaves alone, such as an order, owns only its key but may name its customer.
+        // A record whose key is not a linked identifier, such as an order ID, owns only that key.
+        // Its other identifiers may still say which customer it belongs to.
         let is_linked = self.is_linked(&customer.key.name);
         let carried = customer.identifiers.iter().filter(|_| !is_linked);
         let is_keyed_by_address = address_of(&customer.key).is_some();
-        // Without linking, an order that names a member still belongs to that member.
+        // An identifier such as a member ID distinguishes people even if the workspace does not
+        // link it.
         let is_personal = |one: &Identifier| {
             !is_keyed_by_address
                 && fields::names_person(&one.name)
@@ -336,7 +338,8 @@ impl<'a> Wanted<'a> {
         Ok(closest.map(|relation| (relation, "the data of a signal".to_owned())))
     }
 
-    /// The values in which the records of two people differ, even if they share the identifier.
+    /// The personal details that can show whether two records with the same identifier belong to
+    /// different people.
     fn details(&self, customer: &Customer) -> Vec<v1::Identifier> {
         let mut details = Details::default();
         let mut addresses = Vec::new();
@@ -348,7 +351,8 @@ impl<'a> Wanted<'a> {
             );
         }
         addresses.extend(customer.owned().filter_map(address_of));
-        // A second address is often shared, so it counts only if there is no main one of its kind.
+        // Secondary addresses such as `work_email` are often shared, so use them only if the
+        // customer has no main address of that kind.
         let main: Vec<&str> = addresses.iter().map(|one| kind_of(one)).collect();
         for field in fields::of(customer) {
             if let Some(kind) = fields::personal_detail(&field.name) {
@@ -384,7 +388,7 @@ fn kind_of(address: &str) -> &'static str {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Likeness {
     Same,
-    /// One of two phone numbers has no country.
+    /// Two phone numbers match, except that one of them has no country code.
     SameNationally,
 }
 

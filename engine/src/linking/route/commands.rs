@@ -11,7 +11,8 @@ use sojourn_journey::signal::Identifier;
 use sojourn_proto::stored;
 
 impl Router<'_> {
-    /// Links identifiers, given strongest first, as a signal would. Returns the customer's key and the conflicts.
+    /// Links identifiers, given in order of priority, as a signal would. Returns the customer's key
+    /// and the conflicts.
     ///
     /// # Errors
     /// The deadline passed.
@@ -63,7 +64,7 @@ impl Router<'_> {
         self.merge_on(settings, (from, into), &freeze).await
     }
 
-    /// Like [`Router::merge`], on the terms in `freeze`.
+    /// Like [`Router::merge`], with the cause and command ID taken from `freeze`.
     ///
     /// # Errors
     /// The customers do not fit into one record, or the deadline passed.
@@ -113,14 +114,16 @@ impl Router<'_> {
             command_id: command_id.to_owned(),
         };
         let mut left = identifier.clone();
-        // The walk waits for the detach, and then finds the command's receipt at the identifier's own record.
+        // The loop ends when the unlink is complete: `walk` then finds the command's receipt at the
+        // identifier's own record, and returns `None`.
         while let Some(owner) = self.walk(identifier, command_id).await? {
             let key = &owner.customer.key;
             match self.step(key, Step::Unlink(request.clone())).await {
                 Answer::Refused(reason) => return Err(Failure::Refused(reason)),
                 Answer::Done => left = key.clone(),
                 _ => {
-                    // The answer may have been lost after the step was taken.
+                    // The unlink may have been applied although its reply was lost, so remember
+                    // this customer.
                     left = key.clone();
                     self.pause().await?;
                 }

@@ -114,7 +114,8 @@ fn records_behind(
         let audiences = wanted.get(&record.workspace);
         if let Some(audiences) = audiences.filter(|a| !a.is_current(&record.customer)) {
             let mut reading = Reading::for_audiences(context, audiences, record);
-            // Leave a merged customer to read their other records in their own turn, so that many such reads run concurrently.
+            // Don't read merged records on other shards here, one at a time. Ask the customer to
+            // update itself, so that many such reads run concurrently.
             if reading.needs_other_records() {
                 behind.push(key_of(hash, record));
                 return Ok(());
