@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_status_stays_and_the_quote_goes() {
+    fn an_error_keeps_its_status_code_but_not_the_quoted_reply() {
         for (kept, quote) in [
             ("http://crm:80 answered 410 Gone", ": ann answered 200: no"),
             (

@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn an_item_larger_than_a_piece_goes_through_several() {
+    fn a_large_item_is_split_across_pieces() {
         let large = Item::Mark((0..900_000_u32).map(|n| n as u8).collect::<Vec<_>>().into());
         let mut packing = Packing::new(3, 0, 9);
         let mut all = items();

@@ -122,7 +122,7 @@ fn damage(path: &Path, how: &str) {
 }
 
 #[test]
-fn damage_in_any_file_is_named_or_does_no_harm() {
+fn damage_to_any_file_is_reported_or_harmless() {
     let folder = tempfile::tempdir().expect("a folder");
     let whole = folder.path().join("whole");
     let store = Store::open(&whole).expect("opens");

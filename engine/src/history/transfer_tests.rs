@@ -183,7 +183,7 @@ fn history_beyond_the_mark_is_cleared_before_the_next_write() {
 }
 
 #[test]
-fn unmatched_signals_of_one_place_stay_together() {
+fn a_transfer_keeps_the_unmatched_signals_of_one_decision_together() {
     let dir = tempfile::tempdir().expect("a folder");
     let (giver, taker) = (dir.path().join("giver"), dir.path().join("taker"));
     let (giver, taker) = (open(&giver), open(&taker));

@@ -190,7 +190,7 @@ async fn agree(nodes: &[Node]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_third_replica_gets_everything_though_the_snapshot_breaks_off() {
+async fn a_new_replica_catches_up_despite_an_interrupted_snapshot() {
     let mut shop = Shop::new();
     shop.padding = 8_000;
     let mut nodes = Vec::new();

@@ -426,7 +426,7 @@ fn forgetting_one_shard_leaves_the_others() {
 /// A truncated log is detected even if entries that don't change the shard have reused the lost
 /// indexes.
 #[test]
-fn a_log_that_lost_what_history_has_is_noticed() {
+fn a_log_that_ends_before_history_is_detected() {
     let mut source = TestShard::new();
     source.usual();
     source.first.checkpoint();

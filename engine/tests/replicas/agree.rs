@@ -150,7 +150,7 @@ fn an_evicted_customer_is_reloaded_only_with_the_same_state() {
 }
 
 #[test]
-fn a_replay_makes_no_history_up_to_the_mark() {
+fn replaying_the_log_does_not_duplicate_stored_history() {
     let mut owner = Owner::new(1);
     let mut state = ShardState {
         history_up_to: 2,

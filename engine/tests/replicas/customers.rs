@@ -58,7 +58,7 @@ fn seen(known: &CustomerState) -> [u64; 4] {
 }
 
 #[test]
-fn a_decision_changes_what_it_names_and_nothing_else_and_nothing_in_quarantine() {
+fn a_decision_changes_only_its_own_unquarantined_executions() {
     for quarantined in [None, Some(0), Some(1), Some(2), Some(3)] {
         let mut owner = Owner::new(1);
         let (hash, key) = (owner.hash(), owner.customer.key.clone());
@@ -152,7 +152,7 @@ fn customers_of_one_hash_are_distinguished_by_key_and_workspace() {
 }
 
 #[test]
-fn a_decision_is_named_in_receipts_by_four_numbers() {
+fn a_decision_id_is_formatted_as_four_numbers() {
     let id = DecisionId {
         term: 1,
         node: 2,

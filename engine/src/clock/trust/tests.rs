@@ -94,7 +94,7 @@ fn short_jumps_do_not_add_up() {
 }
 
 #[test]
-fn a_start_waits_unless_the_time_is_explained() {
+fn startup_waits_if_the_clock_shows_an_unexpected_time() {
     let last_seen = |uptime: i64| {
         let Reading {
             system: time,
