@@ -1,4 +1,5 @@
-//! The values that every part shares, including senders that use this crate without its rules.
+//! Basic types such as signals, identifiers and times. All but `reading` are available to clients that build without
+//! the `rules` feature.
 
 pub mod draw;
 pub mod id_text;

@@ -45,7 +45,7 @@ pub enum Feature {
     DisabledEndpoints,
     /// Backups that are encrypted with a key file.
     EncryptedBackups,
-    /// Retention periods for inactive customers, and the time of activity that evicted records keep for them.
+    /// Retention periods for inactive customers, and the time of last activity that is kept for evicted records.
     CustomerRetention,
     /// The restriction of downloads to `customers.download`.
     RestrictedDownloads,
@@ -121,19 +121,19 @@ pub enum Feature {
     ErasureReview,
     /// The filter that selects the executions that a batch changed.
     BatchSelection,
-    /// The progress and experiments that a merge passes on, and what runs remember about their endings.
+    /// Inheriting trigger progress and experiments in a merge, and recording whether each run timed out.
     MergeInheritance,
-    /// Assignments that carry their own goal, and the event that credits it.
+    /// Experiment assignments that store their own goal, and the `Credited` event.
     ExperimentGoals,
     /// Whether an execution reached its goal in time, in its state and in exports.
     GoalTiming,
-    /// The times of customers' addresses, with or without linking.
+    /// Recording since when a customer has had each address, with or without linking.
     CurrentAddress,
-    /// The note that imported history leaves on a live run, and waking that run.
+    /// Making live executions re-evaluate their conditions after a history import.
     HistoryWake,
     /// Migrations that update pending actions and the goals of assignments.
     MigratedActions,
-    /// The note of the newest action with each `await` name.
+    /// Recording the newest action with each `await` name, so that the results of older ones are ignored.
     NewestResult,
     /// Actions that could not be rendered and are kept for a retry.
     UnrenderedActions,
@@ -141,11 +141,11 @@ pub enum Feature {
     Otherwise,
     /// The transition key `if_past`.
     IfPast,
-    /// The consent log beside the backups, and what a restore keeps of it.
+    /// The log of consent changes that is stored with the backups and used in a restore.
     ConsentLog,
     /// The hold on timers and messages after a restore.
     RestoreHold,
-    /// The record of pauses, sent broadcasts and revoked access beside the backups, and the report of a restore.
+    /// Keeping pauses, sent broadcasts and revoked access across a restore, and the restore's report.
     CarriedStops,
     /// Encrypted links in emails.
     SealedLinks,
@@ -169,13 +169,13 @@ pub enum Feature {
     CatalogPieces,
     /// Liquid in journeys and templates, and the journey keys `language` and `currency`.
     Liquid,
-    /// The repair of shards whose time is ahead.
+    /// Repairing a shard after its clock was set in the future.
     TimeRepair,
     /// Audiences, their notices, broadcasts and date entries.
     Audiences,
     /// Pauses of outgoing messages.
     SendingPause,
-    /// Catalog entries that reserve many places under entry caps.
+    /// Reserving several places under entry caps in one catalog update.
     ReservationBatches,
     /// Language variants of templates, and their `Language` line.
     TemplateLanguages,
@@ -197,7 +197,7 @@ pub enum Feature {
     EndpointOptions,
     /// A workspace's allowed senders and destinations.
     Restrictions,
-    /// The corrected reading of dates, numbers and nulls, and what records store for it.
+    /// The corrected parsing of dates, numbers and nulls, and the record fields that support it.
     Corrections,
     /// The dashboard key `exclude`, and the conditions `not` and `contains`.
     ReportFilters,
@@ -209,7 +209,7 @@ pub enum Feature {
     HappenedConditions,
     /// The trigger `idle`.
     Idle,
-    /// Reading the history of merged records, and the filtered times in a customer's activity.
+    /// Reading the history of merged records, and storing when a customer last matched each `idle` filter.
     WholeHistory,
     /// History that expires by age.
     HistoryRetention,
@@ -219,7 +219,7 @@ pub enum Feature {
     WaitingEntries,
     /// The time of the signal that ended a run, which keeps older signals from starting another.
     LateEntries,
-    /// Waiting signals that keep their times when imported history merges their runs.
+    /// Queued signals that keep their event times when an imported row merges their customers.
     InheritedTimes,
     /// Recording every signal, or the types that dashboards count.
     Recording,
@@ -235,7 +235,7 @@ pub enum Feature {
     LastingOptOuts,
     /// Erasures that match a person's identifiers and addresses in the same way in every store.
     ErasureMatching,
-    /// Customer imports, whose signals change audiences quietly.
+    /// Customer imports, which change audience memberships without notifying journeys.
     CustomerImport,
     /// The archive of broadcasts in customer records, and compact lists of members.
     CompactBroadcasts,

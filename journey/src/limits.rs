@@ -6,11 +6,11 @@ use crate::time::Span;
 /// The most consecutive automatic moves. Beyond this, the execution stays in its stage with an incident.
 pub const MOVES_IN_A_ROW: u32 = 64;
 
-/// Visits of one execution up to which a history import replays every overdue timer. Beyond it the import skips ahead,
-/// with an incident.
+/// The most visits per execution for which a history import fires every overdue timer. Beyond this, it skips ahead and
+/// raises an incident.
 pub const HISTORY_VISITS: u32 = 5_000;
 
-/// Missed rounds of a repeat that a history import counts towards `at_most` between two signals.
+/// The most missed rounds of a repeat that a history import counts towards `at_most` between two signals.
 pub const HISTORY_ROUNDS: u32 = 10_000;
 
 /// The most signals that may wait while an execution is held.
@@ -86,13 +86,13 @@ pub const ENGAGEMENTS: usize = 128;
 /// Splits in which a customer's record remembers their group. Beyond this, the oldest assignment is forgotten.
 pub const ASSIGNMENTS: usize = 200;
 
-/// The highest `at_most` or `per_day` of an entry rule. The catalog stores eight bytes for each place taken.
+/// The highest `at_most` or `per_day` of an entry rule. The catalog stores eight bytes for each admitted entry.
 pub const ENTRY_CAP: u32 = 100_000;
 
-/// How long the catalog keeps a day's places under `per_day`, from the first entry of that day.
+/// How long the catalog keeps a day's `per_day` reservations, counted from that day's first entry.
 pub const DAILY_PLACES_KEPT: Span = Span::from_seconds(2 * 86_400);
 
-/// How long after a customer has entered a journey a notice cannot start it again.
+/// The minimum time after a customer enters a journey before `joins` or `leaves` can start it again.
 pub const NOTICE_REENTRY: Span = Span::from_seconds(86_400);
 
 /// The most identifiers per customer.

@@ -26,7 +26,8 @@ pub const MERGED: &str = "merged";
 /// The part of a customer record that linking maintains. Without identity settings, only `latest` is used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Links {
-    /// The identifiers other than the key that lead to this customer. Each comes after the one that it points to.
+    /// The identifiers other than the key that resolve to this customer. Each link comes after the link for its
+    /// [`Link::into`], if there is one.
     pub linked: Vec<Link>,
     /// Identifiers that arrived with this customer's signals but could not be linked, oldest first.
     pub conflicts: Vec<Conflict>,
@@ -36,7 +37,7 @@ pub struct Links {
     pub latest: BTreeMap<String, Latest>,
 }
 
-/// An identifier whose record points to another.
+/// Records that one identifier's customer was merged into another's.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
     /// The key of the record that was merged.
@@ -136,7 +137,8 @@ fn keep_newest<T>(list: &mut Vec<T>) {
 }
 
 impl Customer {
-    /// Whether `identifier` leads to this customer. [`Customer::identifiers`] also has those that were only seen.
+    /// Whether `identifier` is this customer's key or is linked to them. [`Customer::identifiers`] also lists those
+    /// that appeared in signals but were never linked.
     pub fn owns(&self, identifier: &Identifier) -> bool {
         self.owned().any(|owned| owned == identifier)
     }
@@ -156,7 +158,8 @@ impl Customer {
         std::iter::once(&self.key).chain(linked)
     }
 
-    /// The identifier of a name: the newest that arrived beside a stronger identifier, or else the first.
+    /// The value of the identifier called `name`: the newest that arrived together with a stronger identifier, or else
+    /// the first one seen.
     pub fn identifier(&self, name: &str) -> Option<&str> {
         if let Some(latest) = self.links.latest.get(name) {
             return Some(&latest.value);

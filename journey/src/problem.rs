@@ -11,14 +11,14 @@ pub enum Severity {
     Error,
 }
 
-/// Identifies a problem that a program treats specially.
+/// Identifies the problems that callers handle specially, so that they need not match on the message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Code {
     /// An email names a template that does not exist.
     MissingTemplate,
     /// The journey has no stage.
     NoStages,
-    /// Nothing is sure to lead out of a stage.
+    /// Customers can get stuck in a stage, because no transition is certain to fire.
     DeadEnd,
     /// A key needs a trigger that names a signal type.
     NeedsSignal,

@@ -1,12 +1,12 @@
-//! The stable draw that places a customer in a split's group or in a version's share.
+//! Deterministic bucketing of customers, for split groups and gradual rollouts.
 
 use crate::identifier::hash_of;
 use crate::signal::Identifier;
 
-/// The number of possible draws. One percent is 100 of them.
+/// The number of buckets. One percent is 100 of them.
 pub const DRAWS: u32 = 10_000;
 
-/// A number below [`DRAWS`] that depends only on the arguments. Draws under different names are independent.
+/// A customer's bucket, below [`DRAWS`]. It depends only on the arguments, and is independent for each `name`.
 ///
 /// ```
 /// use sojourn_journey::draw::draw;

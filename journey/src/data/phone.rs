@@ -1,4 +1,5 @@
-//! Reads phone numbers as people and messaging APIs write them. The engine knows each country's dialling rules.
+//! Parses phone numbers as people and messaging APIs write them. Country-specific dialling rules are in the `engine`
+//! crate.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -8,7 +9,7 @@ use unicode_normalization::UnicodeNormalization as _;
 const INTERNATIONAL_DIGITS: RangeInclusive<usize> = 7..=15;
 /// The valid lengths of a number as dialled, which may start with a prefix such as `011`.
 const DIALLED_DIGITS: RangeInclusive<usize> = 7..=18;
-/// A longer text is not one phone number.
+/// The longest text that is parsed as a single phone number.
 const TEXT_BYTES: usize = 256;
 const SCHEMES: [&str; 11] = [
     "tel", "sms", "mms", "rcs", "whatsapp", "viber", "signal", "callto", "phone", "mobile", "wa",
@@ -36,7 +37,7 @@ impl Phone {
         // Spreadsheets put an apostrophe before a plus sign.
         let text = text.trim_matches(|c: char| is_invisible(c) || c == '\'');
         let text = without_extension(after_scheme(text).unwrap_or(text));
-        // A column of numbers with a gap in it is often exported as floating point.
+        // Numeric columns with empty cells are often exported as floating point, which adds `.0`.
         let whole = text.strip_suffix(".0").filter(|whole| is_digits(whole));
         let text = whole.unwrap_or(text).trim_start_matches(is_punctuation);
         // Australia's 0011 cannot be confused with 00, because no number starts with +11.

@@ -32,7 +32,8 @@ pub fn is_placeholder(name: &str, value: &str) -> bool {
         || (name == "email" && !value.contains('@') && !is_hash(value))
 }
 
-/// Whether a value is one of the placeholders that cannot even be a customer's key when identifiers are linked.
+/// Whether a value is a placeholder such as `null` or `0`. With linking on, these are refused even as a signal's only
+/// identifier.
 pub(crate) fn is_empty_word(value: &str) -> bool {
     let value = bare(value);
     value.bytes().all(|b| matches!(b, b'0' | b'-'))

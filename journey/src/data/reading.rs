@@ -42,8 +42,8 @@ pub fn boolean(text: &str) -> Option<bool> {
     (is("true") || is("false")).then(|| is("true"))
 }
 
-/// Which release's rules read a value. An upgrade must not start a journey or move a timer, so the earlier rules apply
-/// below feature level 10, and afterwards to the visits that were already in progress.
+/// Which release's rules are used to parse dates and numbers. An upgrade must not start a journey or move a timer, so
+/// the earlier rules apply below feature level 10, and afterwards to the visits that were already in progress.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Rules {
     /// The rules of 0.3.0.
@@ -91,7 +91,7 @@ impl Rules {
         }
     }
 
-    /// Reads the date of an entry rule, which is never a placeholder.
+    /// Reads the date for a `date` entry rule. Placeholders such as `1900-01-01` are rejected.
     ///
     /// # Errors
     /// The value is not a date, or is ambiguous.

@@ -43,15 +43,15 @@ pub enum Reason<'a> {
     Uncomputable(&'a str),
     /// The live execution with this ID has yet to react to an imported signal.
     AwaitsWake(&'a str),
-    /// A request to wake a customer after an import woke this many executions.
+    /// This many executions re-evaluated their conditions at the end of an import.
     Woken(usize),
     /// A signal was accepted but left no record, because its customer has been erased.
     NotRecorded,
-    /// A conflict has been redacted, because the identifier's owner was erased.
+    /// An identity conflict has been redacted, because the identifier's owner was erased.
     OwnerErased,
     /// A decision corrects times that a wrong clock left in the future.
     TimeCorrected,
-    /// Text that is only for people.
+    /// Free text that code never branches on.
     Other,
 }
 
@@ -77,7 +77,8 @@ impl Reason<'_> {
     }
 }
 
-/// Whether a receipt's note reports a conflict. It starts with a sender's identifier, so it may resemble any [`Reason`].
+/// Whether a receipt's note reports an identity conflict. This is separate from [`Reason::of`] because the note starts
+/// with an identifier that the sender chose, so it has no fixed prefix.
 pub fn is_not_linked(note: &str) -> bool {
     note.contains(NOT_LINKED)
 }

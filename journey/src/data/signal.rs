@@ -41,7 +41,8 @@ pub struct Signal {
 
 pub use crate::reason::AWAITS_WAKE;
 
-/// The signal type with which a customer import sets attributes. No journey can name it, and it changes audiences quietly.
+/// The signal type with which a customer import sets attributes. Journeys cannot name it, and are not notified of the
+/// audience changes that it causes.
 pub const IMPORTED: &str = "customer.imported";
 /// The only source that may use [`IMPORTED`].
 pub const IMPORT_SOURCE: &str = "customer-import";

@@ -70,12 +70,10 @@ impl fmt::Display for Span {
 }
 
 impl Span {
-    /// The span in seconds.
     pub fn seconds(self) -> f64 {
         self.0 as f64 / 1e6
     }
 
-    /// A span of whole seconds.
     pub const fn from_seconds(seconds: i64) -> Span {
         Span(seconds * 1_000_000)
     }

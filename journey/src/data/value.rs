@@ -9,7 +9,6 @@ mod json;
 /// One value. Maps are sorted, so equal values have equal bytes when stored.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
-    /// JSON's null.
     Null,
     Bool(bool),
     /// An integer. Parsing rejects integers that do not fit in 64 bits.
@@ -19,11 +18,8 @@ pub enum Value {
     String(String),
     Bytes(Vec<u8>),
     List(Vec<Value>),
-    /// A map with text keys.
     Map(BTreeMap<String, Value>),
-    /// A point in time.
     Timestamp(Time),
-    /// A length of time.
     Duration(Span),
 }
 

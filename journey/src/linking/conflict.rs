@@ -56,7 +56,8 @@ impl Settings {
         }
     }
 
-    /// One side's values of a name. Values from before linking was turned on count only if there are no others.
+    /// A customer's identifiers called `name`, including the one in `signal`. Identifiers from before linking was
+    /// turned on count only if there are no others.
     fn values<'a>(
         &self,
         customer: &'a Customer,

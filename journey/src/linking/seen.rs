@@ -18,7 +18,7 @@ impl Settings {
         found
     }
 
-    /// A customer's usable identifiers that nothing has tried to link.
+    /// A customer's linkable identifiers that have never been linked, unlinked or in a conflict.
     pub(super) fn only_seen<'c>(
         &self,
         customer: &'c Customer,

@@ -5,7 +5,7 @@ use crate::placeholder::{is_empty_word, is_placeholder};
 use crate::signal::{Identifier, Signal};
 use std::collections::BTreeSet;
 
-/// The identifiers that belong to one person.
+/// Which identifiers a workspace links into one customer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Settings {
     /// Identifier names, strongest first.
@@ -19,9 +19,10 @@ pub struct Settings {
 /// The identifiers that decide which customer a signal belongs to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Route {
-    /// The first value of each listed name that is not junk, strongest first. Never empty.
+    /// The signal's first usable value for each name in [`Settings::names`], strongest first. Never empty.
     pub identifiers: Vec<Identifier>,
-    /// The identifier that the sender put first. Its record may have decided the signal before linking was turned on.
+    /// The first usable identifier in the sender's order. If the signal was also sent before linking was turned on,
+    /// this customer processed it.
     pub first: Identifier,
     /// A note for each identifier that was dropped.
     pub notes: Vec<String>,
@@ -31,7 +32,7 @@ impl Settings {
     /// Validates settings.
     ///
     /// # Errors
-    /// A name is invalid or repeated, a flag uses a name that is not listed, or a limit is exceeded.
+    /// A name is invalid or repeated, `shared` or `ignored` uses a name that is not in `names`, or a limit is exceeded.
     pub fn new(
         names: Vec<String>,
         shared: Vec<String>,
@@ -87,7 +88,8 @@ impl Settings {
         ))
     }
 
-    /// Describes how a journey's `identify_by` contradicts the list; `None` if it has listed names in their order.
+    /// Describes how a journey's `identify_by` contradicts these settings; `None` if it uses only linked names, in the
+    /// same order.
     pub fn differs_from(&self, identify_by: &[String]) -> Option<String> {
         let mut listed = self.names.iter();
         if identify_by.iter().all(|name| listed.any(|n| n == name)) {
@@ -120,7 +122,8 @@ impl Settings {
         self.rank(&identifier.name).is_some() && !self.is_junk(identifier)
     }
 
-    /// Whether `ours` remains the key when its customer is merged with that of `theirs`. It does unless it is weaker.
+    /// Whether `ours` remains the customer key in a merge with `theirs`. The stronger identifier wins, and `ours` wins
+    /// a tie.
     pub fn keeps_key(&self, ours: &Identifier, theirs: &Identifier) -> bool {
         let rank = |key: &Identifier| self.rank(&key.name).unwrap_or(usize::MAX);
         rank(ours) <= rank(theirs)
@@ -130,7 +133,7 @@ impl Settings {
     /// to that identifier's customer and links nothing.
     ///
     /// # Errors
-    /// Every listed identifier is junk.
+    /// Every identifier with a listed name is a placeholder or is ignored.
     pub fn route(&self, sent: &[Identifier]) -> Result<Option<Route>, String> {
         let Some(leading) = sent.first().filter(|i| self.rank(&i.name).is_some()) else {
             return Ok(None);
@@ -152,7 +155,8 @@ impl Settings {
             }
         }
         if identifiers.is_empty() {
-            // A customer may already have a junk value as their key. It still reaches them, but links nothing.
+            // An existing customer may have a doubtful key, such as an `email` without `@`. Let the signal reach them,
+            // but link nothing.
             let can_be_key = |i: &&Identifier| {
                 self.rank(&i.name).is_some()
                     && !is_empty_word(&i.value)
@@ -179,10 +183,11 @@ impl Settings {
         }))
     }
 
-    /// Like [`Settings::route`], but also gives the signal the route's identifiers, followed by its unlisted ones.
+    /// Like [`Settings::route`], but also rewrites the signal's identifiers: first the selected ones, then those whose
+    /// names are not linked.
     ///
     /// # Errors
-    /// Every listed identifier is junk.
+    /// As [`Settings::route`].
     pub fn clean(&self, signal: &mut Signal) -> Result<Option<Route>, String> {
         let route = self.route(&signal.identifiers)?;
         if let Some(route) = &route {

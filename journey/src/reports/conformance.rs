@@ -1,6 +1,6 @@
 //! The order in which a journey expects signals, for comparison with customers' paths. Only signal types are used,
-//! because paths do not contain the data that conditions test. Nor do they contain notices or dates, so those can move a
-//! customer between any two signals.
+//! because paths do not contain the data that conditions test. Nor do they contain audience notices or date signals, so
+//! those are assumed to be possible between any two signals.
 
 use crate::compiled::{Compiled, Reentry, Stage, Transition, Trigger};
 use crate::notice::is_internal;
@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Which signals may begin a path, and which may follow one another.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Order {
-    /// All types that rules name.
+    /// Every signal type that the journey's rules name.
     pub kinds: Vec<String>,
     /// The types that can start the journey.
     pub starts: Vec<String>,
@@ -22,7 +22,7 @@ pub struct Order {
 enum JourneyPosition {
     /// The customer has not entered yet.
     Before,
-    /// In the stage of this number.
+    /// The customer is in the stage with this index.
     Stage(usize),
     /// The customer has left the journey.
     After,

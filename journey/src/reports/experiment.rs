@@ -10,11 +10,12 @@ use crate::draw::DRAWS;
 use crate::split::{Group, Split};
 use crate::tally::{GroupTally, SplitTally};
 
-/// The customers that both groups need before a difference is called significant.
+/// The minimum size of both groups before a difference can be significant.
 pub const MIN_CUSTOMERS: u64 = 100;
 /// The chance of ever finding a difference between equal groups.
 const ALPHA: f64 = 0.05;
-/// The variance of the mixture. The intervals are tightest for differences of a few percentage points.
+/// The variance of the confidence sequence's mixing distribution. This value makes the intervals tightest for
+/// differences of a few percentage points.
 const MIXTURE_VARIANCE: f64 = 0.0004;
 /// The chi-squared values with p = 0.001, for 1 to 9 degrees of freedom.
 const CHI_SQUARED: [f64; 9] = [
@@ -42,7 +43,6 @@ pub enum Measure {
 /// The results of consecutive versions that have the same groups, shares and goal.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Period {
-    /// What counts as a success.
     pub measure: Measure,
     /// The versions, in ascending order.
     pub versions: Vec<u32>,
@@ -59,7 +59,6 @@ pub struct Period {
 /// The results of one group.
 #[derive(Clone, Debug, PartialEq)]
 pub struct GroupResult {
-    /// The group's name.
     pub name: String,
     /// The group's share, as a percentage.
     pub share: f64,
@@ -122,7 +121,7 @@ pub fn periods<'a>(
     joined.into_iter().map(report).collect()
 }
 
-/// Divides a version's counts by what they measure.
+/// Splits a version's counts by what counted as a success for those customers.
 fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitTally)> {
     if let Some(goal) = &compiled.goal {
         let measure = Measure::Goal {
@@ -141,7 +140,8 @@ fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitT
         let earlier = unmeasured.groups.entry(name.clone()).or_default();
         earlier.customers = group.customers.saturating_sub(group.targeted);
         group.customers = group.targeted;
-        // An unmeasured customer can still reach the goal of a version that they were migrated to.
+        // Customers from before level 9 may have added goals after a migration. Cap the count, so that the rate cannot
+        // exceed 100%.
         group.goals = group.goals.min(group.targeted);
     }
     if counts.groups.values().all(|group| group.customers == 0) {
@@ -151,7 +151,7 @@ fn measured(compiled: &Compiled, mut counts: SplitTally) -> Vec<(Measure, SplitT
     vec![(Measure::Nothing, unmeasured), (Measure::Converted, counts)]
 }
 
-/// Each open group's name and share, and whether it is the baseline.
+/// The name and share of each group whose share is above 0, and whether it is the baseline.
 fn allocation(split: &Split) -> Vec<(&str, u32, bool)> {
     let groups = split.open_groups();
     let groups = groups.map(|group| (group.name.as_str(), group.share, is_baseline(split, group)));

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// The most conditions in one request. Each is parsed on its own thread.
 const MOST: usize = 100;
 
-/// Conditions by their numbers.
+/// The `where` conditions of a report's stages, keyed by numbers that the caller chooses.
 #[derive(Debug, Default)]
 pub struct Conditions {
     conditions: BTreeMap<u32, Expression>,
@@ -58,7 +58,7 @@ impl Conditions {
     }
 }
 
-/// The sources of values in single signals: fields such as `event.amount`, and expressions.
+/// Extracts a report's variables from signals. Each source is a field, such as `event.amount`, or an expression.
 #[derive(Debug, Default)]
 pub struct Sources {
     /// The plain fields, each with its index among all sources.
@@ -116,7 +116,6 @@ impl Sources {
         fields::read(&self.fields, json, texts).map_err(|error| error.to_string())
     }
 
-    /// Whether any source is more than a field.
     pub fn has_expressions(&self) -> bool {
         !self.expressions.is_empty()
     }

@@ -81,7 +81,7 @@ impl StoredDate {
     /// Converts the date to an instant. A local time is in `zone`, and a day stands for its first instant there.
     ///
     /// # Errors
-    /// It has no year, or is out of range.
+    /// The date has no year, or is out of range.
     pub fn time(&self, zone: &TimeZone) -> Result<Time, Unreadable> {
         if !self.has_year {
             return Err(Unreadable::NoYear);
@@ -119,7 +119,8 @@ impl StoredDate {
         }
     }
 
-    /// Applies an offset. A time with an offset or a zone of its own keeps the day on which it is written.
+    /// Applies a parsed UTC offset. A time with its own zone or a non-zero offset keeps its written day, and is not
+    /// converted to `zone`.
     fn at_offset(self, offset: Option<Offset>, zone: &TimeZone) -> Option<StoredDate> {
         let Some(offset) = offset else {
             return Some(self);
@@ -132,7 +133,8 @@ impl StoredDate {
         Some(StoredDate::of_instant(instant, own))
     }
 
-    /// A moment in UTC. Midnight stands for that day, and any other time falls on the day that it has in `zone`.
+    /// Converts a UTC instant to local time in `zone`. Exactly midnight stays in UTC, because it usually means a plain
+    /// date.
     fn utc(time: Time, zone: &TimeZone) -> Option<StoredDate> {
         let instant = Timestamp::from_microsecond(time.0).ok()?;
         let is_day = Offset::UTC.to_datetime(instant).time() == civil::Time::midnight();
@@ -141,7 +143,7 @@ impl StoredDate {
     }
 }
 
-/// Reads a date in any supported form. A moment in UTC falls on the day that it has in `zone`, unless it is midnight.
+/// Reads a date in any supported form. A UTC time is converted to `zone`, unless it is exactly midnight.
 ///
 /// # Errors
 /// The value is not a date, or is ambiguous.
@@ -177,8 +179,9 @@ pub(super) fn in_digits(value: &Value, zone: &TimeZone) -> Option<StoredDate> {
     }
 }
 
-/// Whether a number is more likely something other than the Unix time before 1979 that it spells: `31122027`,
-/// `202703050930`, or seconds that mean "never". Real dates from those years are days, and so whole quarters of an hour.
+/// Whether a number that would read as a Unix time before 1979 is probably something else, such as `31122027`,
+/// `202703050930` or a huge number of seconds that means "never". Real dates that old, such as birthdays, are midnight
+/// in some time zone, and therefore multiples of 15 minutes.
 pub(super) fn is_implausible(number: i64) -> bool {
     match number.unsigned_abs() {
         _ if is_compact_day(number) => false,

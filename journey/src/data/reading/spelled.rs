@@ -45,7 +45,7 @@ pub(super) fn read(text: &str) -> Option<(DateTime, bool, Option<Offset>)> {
         .filter(starts_with)
         .flat_map(|date| TIMES.map(|time| [date, time].concat()));
     let parsed = formats.find_map(|format| strtime::parse(format, &text).ok())?;
-    // A short year, as in `01/02/03`, may be a day or a month.
+    // Require a four-digit year, because any part of `01/02/03` could be the year.
     let local = parsed
         .to_datetime()
         .ok()

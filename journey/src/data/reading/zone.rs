@@ -26,7 +26,7 @@ pub fn customer_zone(customer: &Customer) -> Option<TimeZone> {
     zone_or_offset(&zone_attribute(customer)?.1.to_text()).ok()
 }
 
-/// The attributes that `customer.NAME` may read.
+/// The attributes that `customer.NAME` may read: `name` itself and, for `time_zone`, also `timezone`.
 pub(crate) fn sources_of(name: &str) -> impl Iterator<Item = &str> {
     let [usual, other] = ZONE_ATTRIBUTES;
     std::iter::once(name).chain((name == usual).then_some(other))
@@ -72,8 +72,8 @@ pub fn zone(name: &str) -> Result<TimeZone, String> {
     })
 }
 
-/// The instant of a local time. A time that clocks skip is the next valid instant, and a repeated one is the first of the
-/// two. Returns `None` if it is out of range.
+/// Converts a local time to an instant. A time that daylight saving skips becomes the next valid instant, and a
+/// repeated time means its first occurrence. Returns `None` if it is out of range.
 pub fn instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
     let timestamp = precise_instant(local, zone).ok()?;
     Some(Time(timestamp.as_microsecond()))
@@ -88,7 +88,8 @@ pub fn precise_instant(local: DateTime, zone: &TimeZone) -> Result<jiff::Timesta
     match ambiguous.offset() {
         AmbiguousOffset::Unambiguous { offset } => offset.to_timestamp(local),
         AmbiguousOffset::Fold { before, .. } => before.to_timestamp(local),
-        // With the later offset, the skipped time falls before the change of clocks.
+        // Applying the later offset gives an instant just before the clocks change, so the next transition is the end
+        // of the gap.
         AmbiguousOffset::Gap { after, .. } => after.to_timestamp(local).map(|before| {
             zone.following(before)
                 .next()

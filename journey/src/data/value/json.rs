@@ -269,7 +269,7 @@ mod tests {
         }
     }
 
-    /// The first of these is read one step off without serde_json's `float_roundtrip`.
+    /// Without serde_json's `float_roundtrip` feature, the first number is off by one in its last bit.
     #[test]
     fn a_double_is_read_as_the_nearest_and_written_as_it_was() {
         let table = [

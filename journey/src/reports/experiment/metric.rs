@@ -1,11 +1,13 @@
 //! Compares the groups of a split by an amount per customer, such as revenue.
 //!
-//! The intervals are the goal's confidence sequence with the sample variance in place of the true one. They therefore hold
-//! only approximately, and are too narrow while a few large amounts have yet to appear.
+//! The intervals use the same confidence sequence as goal rates, with the sample variance in place of the true one.
+//! They therefore hold only approximately, and are too narrow if rare large amounts have not appeared in the sample
+//! yet.
 
 use super::{ALPHA, Difference, MIN_CUSTOMERS, radius};
 
-/// The variance of the mixture, relative to that of one customer's amount. A goal has about the same at a rate of 10%.
+/// The variance of the mixing distribution, relative to the variance per customer. It roughly matches the tuning for a
+/// goal with a 10% success rate.
 const RELATIVE_MIXTURE_VARIANCE: f64 = 0.004;
 
 /// The amounts of one group's customers.
@@ -19,7 +21,7 @@ pub struct Sample {
 }
 
 impl Sample {
-    /// Adds one customer, who may have the amount 0.
+    /// Adds one customer's amount, which may be 0.
     pub fn add(&mut self, amount: f64) {
         self.customers += 1;
         self.total += amount;
@@ -28,7 +30,6 @@ impl Sample {
         self.squares += deviation * (amount - self.running_mean);
     }
 
-    /// The number of customers.
     pub fn customers(&self) -> u64 {
         self.customers
     }
@@ -47,8 +48,8 @@ impl Sample {
         (self.customers > 1).then(|| self.squares / (self.customers - 1) as f64)
     }
 
-    /// This group's mean minus the baseline's, as one of a split's `comparisons`. Returns `None` while there is no variance
-    /// to base an interval on.
+    /// This group's mean minus the baseline's. The interval is widened for the split's number of `comparisons`
+    /// (Bonferroni correction). Returns `None` while there is no variance to base it on.
     pub fn difference(&self, baseline: &Sample, comparisons: usize) -> Option<Difference> {
         let (own, base) = (self.variance()?, baseline.variance()?);
         let v = own / self.customers as f64 + base / baseline.customers as f64;

@@ -1,4 +1,5 @@
-//! Counts the entries that a deactivated journey keeps waiting or refuses. They belong to no version, and are kept under 0.
+//! Counts the entries that a deactivated journey queues or refuses. They belong to no version, so they are stored under
+//! version 0.
 
 use super::{Distribution, Tally};
 use std::collections::BTreeSet;
@@ -8,14 +9,14 @@ use std::collections::BTreeSet;
 pub struct EntryTally {
     /// The customers who are waiting to enter.
     pub waiting: u64,
-    /// The catalog position of the last hold that refused an entry.
+    /// Identifies the last hold that refused an entry, by the catalog position at which it began.
     pub hold: u64,
     /// The number of entries refused during `hold`.
     pub refused: u64,
 }
 
 impl EntryTally {
-    /// The entries that the hold at this position has refused.
+    /// How many entries were refused during the hold that began at this catalog position.
     pub fn refused_by(&self, hold: u64) -> u64 {
         if self.hold == hold { self.refused } else { 0 }
     }
@@ -29,7 +30,7 @@ impl EntryTally {
 }
 
 impl<D: Distribution> Tally<D> {
-    /// Counts a change in the journeys that one customer is waiting for.
+    /// Updates the counts when the set of journeys that a customer is waiting to enter changes.
     pub fn count_waiting(
         &mut self,
         workspace: &str,
@@ -42,7 +43,7 @@ impl<D: Distribution> Tally<D> {
         }
     }
 
-    /// Counts an entry that the hold at this position has refused.
+    /// Counts an entry refused during the hold that began at this catalog position.
     pub fn count_refused(&mut self, workspace: &str, journey: &str, hold: u64) {
         self.entries(workspace, journey).merge(&EntryTally {
             waiting: 0,

@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 
 /// An hour in microseconds.
 pub const HOUR: i64 = 3_600_000_000;
-/// How long counts are kept: two periods of 90 days, and a margin. Replicas must agree on it, so it must not change.
+/// How long counts are kept: enough to compare two 90-day periods, plus a margin. Replicas must agree on it, so it must
+/// not change.
 pub const KEPT_HOURS: i64 = 183 * 24;
 
 /// The counts of one journey in one hour.
@@ -82,8 +83,8 @@ impl Occurrence {
         }
     }
 
-    /// The occurrences among one execution's events. `before` is as for [`super::Tally::count`]. Below feature level 10, exits
-    /// count when they were recorded rather than `by_event_time`.
+    /// Extracts the entries, exits and messages from one execution's events. `before` is its previous state. Exits use
+    /// event time if `by_event_time` is set (from feature level 10), and otherwise processing time.
     pub fn among(
         before: Option<&Execution>,
         events: &[Event],
@@ -93,7 +94,7 @@ impl Occurrence {
         let occurrences = events.iter().filter_map(|event| {
             standing = Standing::after(standing, event);
             let (at, kind) = match &event.what {
-                // The same times as in the filters `started` and `ended`.
+                // Use the same times as the execution filters `started` and `ended`, so that counts and searches agree.
                 EventKind::Started { .. } => (event.occurred, Kind::Entered),
                 EventKind::Ended { outcome, .. } => {
                     let converted = outcome.as_deref() == Some("converted");

@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_64;
 /// The counts of one action.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MessageTally {
-    /// Messages that the other side accepted.
+    /// Messages that the relay, endpoint or worker accepted.
     pub sent: u64,
     /// Emails that were opened or clicked.
     pub opened: u64,
@@ -24,13 +24,15 @@ pub struct MessageTally {
     pub clicked: u64,
     /// Messages that were deliberately not sent.
     pub skipped: u64,
-    /// Messages that were given up, less those that were retried on the same shard. Use [`Self::still_failed`].
+    /// Messages that failed permanently, minus those retried on the same shard. Reports should use
+    /// [`Self::still_failed`].
     pub failed: u64,
-    /// Retries after a merge, whose failure another shard may have counted.
+    /// Retries in executions that a merge has moved. They are not subtracted from `failed`, because another shard may
+    /// have counted the failure.
     pub retried_after_merge: u64,
-    /// The part of `skipped` that had no relay.
+    /// Emails in `skipped` for which no relay was configured.
     pub skipped_no_relay: u64,
-    /// The part of `skipped` that belonged to a broadcast and was too late.
+    /// Broadcast emails in `skipped` that were too late to send.
     pub skipped_late: u64,
     /// A broadcast's emails whose unsubscribe link was used.
     pub opted_out: u64,
@@ -56,7 +58,8 @@ impl MessageTally {
         self.complained += other.complained;
     }
 
-    /// Messages that were given up and have not been retried since. This needs the counts of all shards.
+    /// Messages that failed permanently and have not been retried since. Correct only after merging the counts of all
+    /// shards.
     pub fn still_failed(&self) -> u64 {
         self.failed.saturating_sub(self.retried_after_merge)
     }
@@ -64,7 +67,7 @@ impl MessageTally {
     fn settle(&mut self, outcome: &ActionOutcome, is_manual_skip: bool) {
         match outcome {
             ActionOutcome::Done { .. } => self.sent += 1,
-            // Skipping a message manually is recorded as a failure.
+            // Manually skipping a pending message emits a `Failed` outcome, but counts as a skip.
             ActionOutcome::Failed { .. } if is_manual_skip => self.skipped += 1,
             ActionOutcome::Failed { .. } => self.failed += 1,
             ActionOutcome::Skipped { reason } => {
@@ -80,13 +83,13 @@ impl MessageTally {
 /// The data field that marks an `email.opened` signal as implied by a click.
 pub const FROM_CLICK: &str = "from_click";
 
-/// The first reaction of its kind to one email.
+/// The first open, click, unsubscribe, bounce or complaint for one email.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Engagement {
     /// The journey that sent the email.
     pub journey: String,
     pub version: u32,
-    /// The place of the action.
+    /// The place of the `email` action in the journey.
     pub place: String,
     /// Whether this is the first open. A click counts as an open, because many readers block the tracking image.
     pub opened: bool,
@@ -168,8 +171,10 @@ impl Engagement {
 }
 
 impl<D: Distribution> Tally<D> {
-    /// Counts the messages that these events settle or retry. `before` is as for [`Tally::count`]. Pass `across_merges`
-    /// only if all replicas can count retries after a merge, and `manual_skips` for a command from feature level 10.
+    /// Counts the messages that these events complete or retry. `before` is the execution's previous state.
+    ///
+    /// Set `across_merges` only if every replica supports [`MessageTally::retried_after_merge`]. Set `manual_skips` if
+    /// the events come from a command at feature level 10 or above.
     pub fn count_messages(
         &mut self,
         workspace: &str,
@@ -220,7 +225,6 @@ impl<D: Distribution> Tally<D> {
         }
     }
 
-    /// Counts a reaction to an email.
     pub fn count_engagement(&mut self, workspace: &str, engagement: &Engagement) {
         let journey = self.of(workspace, &engagement.journey, engagement.version);
         let counts = journey.messages.entry(engagement.place.clone());

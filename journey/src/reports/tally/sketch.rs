@@ -18,7 +18,8 @@ pub struct Sketch {
     pub buckets: BTreeMap<i32, u64>,
 }
 
-/// The bucket of a duration: microseconds up to 511 have one each; beyond, the leading nine bits and the exponent.
+/// The bucket of a duration. Values up to 511 µs each have their own, and larger ones are grouped by their exponent and
+/// leading nine bits.
 fn bucket(micros: u64) -> i32 {
     let exponent = micros.checked_ilog2().unwrap_or(0).saturating_sub(8);
     ((exponent << 8) as i32) + (micros >> exponent) as i32

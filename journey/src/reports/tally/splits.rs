@@ -23,7 +23,7 @@ pub struct GroupTally {
     pub customers: u64,
     /// Customers who reached the goal in time.
     pub goals: u64,
-    /// The part of `customers` whose assignments have their own goal, which began with feature level 9.
+    /// How many of `customers` had a goal stored with their assignment, as all do from feature level 9.
     pub targeted: u64,
 }
 
@@ -75,7 +75,8 @@ impl<D: Distribution> Tally<D> {
         }
     }
 
-    /// Counts the splits in which a merge joined two groups, given the surviving record before and after it.
+    /// Counts the splits in which two merged customers were in different groups, given the surviving record before and
+    /// after the merge.
     pub fn count_merge(&mut self, workspace: &str, before: &Customer, after: &Customer) {
         for ((journey, split), merged) in &after.assignments {
             let known = before.assignment(journey, split);
