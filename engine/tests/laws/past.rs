@@ -150,14 +150,14 @@ fn same(
 }
 
 #[test]
-fn when_you_ask_does_not_matter() {
+fn definition_timing_does_not_change_results() {
     ask_before_and_after(&[], |random| {
         [definitions(random, "web.signup"), events(random, false)].concat()
     });
 }
 
 #[test]
-fn when_you_ask_does_not_matter_across_unlinks_and_broadcasts() {
+fn definition_timing_does_not_change_results_across_unlinks_and_broadcasts() {
     let audience =
         |name, when: &str| Step::SaveAudience(name, format!("audience: {name}\nwhen: \"{when}\""));
     // Give all customers the same first-seen time, because an unlink does not undo a merge's effect
@@ -224,7 +224,7 @@ fn ask_before_and_after(setup: &[Step], generate: impl Fn(&mut Random) -> Vec<St
 }
 
 #[test]
-fn the_route_does_not_matter() {
+fn live_imported_and_late_signals_give_the_same_results() {
     let generate =
         |random: &mut Random| [definitions(random, "shop.order"), events(random, true)].concat();
     crate::check(generate, |steps| {
@@ -308,7 +308,7 @@ fn is_activity(signal: &Signal, text: &str, instance: Option<&String>) -> bool {
 }
 
 #[test]
-fn nobody_active_is_idle() {
+fn idle_never_fires_for_an_active_customer() {
     let mut fired = 0;
     crate::check(interrupted, |steps| {
         let (mut engine, mut checked) = (Engine::start(), 0);
