@@ -529,7 +529,7 @@ quiet:
     }
 
     #[test]
-    fn quiet_hours_are_those_of_the_customer() {
+    fn quiet_hours_use_the_customers_time_zone() {
         let until = |now: &str, zone: Option<&str>| match judge("email", &[], now, zone) {
             Verdict::Wait { until, .. } => Some(until),
             Verdict::Send => None,

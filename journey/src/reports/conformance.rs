@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn signals_follow_one_another_as_the_stages_do() {
+    fn the_expected_signal_order_follows_the_stages() {
         let text = "
 journey: j
 reentry: { mode: never }

@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn only_evidence_makes_the_reader_the_customer() {
+    fn the_reader_is_inferred_from_the_recipient_expression() {
         let [ann, anonymous] = [("email", "ann@example.org"), ("id", "7")]
             .map(|(name, value)| Customer::new(Identifier::new(name, value).unwrap()));
         // Each case gives the expected reader of bo@example.com for Ann, and for a customer with no address.

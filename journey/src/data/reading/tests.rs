@@ -26,7 +26,7 @@ fn a_day_starts_at_local_midnight() {
 }
 
 #[test]
-fn a_timestamp_stays_a_moment() {
+fn timestamps_do_not_depend_on_the_time_zone() {
     for (value, expected) in [
         (r#""1990-05-17T00:00:00Z""#, "1990-05-17T00:00:00Z"),
         ("642902400", "1990-05-17T00:00:00Z"),

@@ -271,7 +271,7 @@ mod tests {
 
     /// Without serde_json's `float_roundtrip` feature, the first number is off by one in its last bit.
     #[test]
-    fn a_double_is_read_as_the_nearest_and_written_as_it_was() {
+    fn doubles_round_trip_exactly() {
         let table = [
             "31.245270191439438",
             "121.48791951161945",

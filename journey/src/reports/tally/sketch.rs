@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn merging_is_adding() {
+    fn merged_sketches_equal_one_sketch_of_all_values() {
         let (mut a, mut b, mut both) = (Sketch::default(), Sketch::default(), Sketch::default());
         for i in -3..500 {
             if i % 2 == 0 { &mut a } else { &mut b }.add(i * 1000);
