@@ -29,7 +29,7 @@ pub const SHARED_ADDRESS: &str = "shares an address with another member";
 pub const CHANGED_RECIPIENT: &str = "merged or changed after the recipients were selected";
 /// How late an email may be.
 pub const LATE_AFTER: Span = Span::from_seconds(24 * 3_600);
-/// How long after their local time a member can still enter, which allows for a long list.
+/// How long after their local send time a member can still be enrolled, since enrolling a large audience takes a while.
 const ENTRY_GRACE: Span = Span::from_seconds(3_600);
 /// The offsets of the first and the last time zone to reach a local time.
 const FIRST_ZONE: Offset = Offset::constant(14);
@@ -139,7 +139,8 @@ pub struct Schedule {
     local: Option<(DateTime, TimeZone)>,
 }
 
-/// The instant of a local time. A skipped time moves forward by the gap, and a repeated one is the first.
+/// Converts a local time to an instant. A time that daylight saving skips moves forward by the gap, and a repeated time
+/// means its first occurrence.
 fn instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
     let timestamp = zone.to_timestamp(local).ok()?;
     Some(Time(timestamp.as_microsecond()))

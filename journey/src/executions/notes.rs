@@ -1,4 +1,4 @@
-//! Notes: the rules' own bookkeeping in an execution. No signal sets them, and no expression reads them.
+//! Notes: an execution's internal bookkeeping. Signals cannot set them directly, and expressions cannot read them.
 //!
 //! They are stored as facts, because replicas of every release apply facts in the same way. Only this module knows their
 //! paths and values, which must never change.
@@ -14,7 +14,7 @@ use crate::value::Value;
 /// The prefix of every note's path. Use [`NoteKey::of`] to recognise a note.
 pub const VARIABLE_SINCE: &str = "vars.";
 
-/// The most times in a [`NoteKey::Untimed`].
+/// The maximum number of signals that [`NoteKey::Untimed`] can list.
 const UNTIMED_SIGNALS: usize = 32;
 
 /// Identifies a note.
@@ -32,8 +32,8 @@ pub enum NoteKey<'a> {
     Wake,
     /// The arrival times of the waiting signals whose senders gave no time.
     Untimed,
-    /// Marks actions that a delayed timer created for a stage which a queued signal was about to end. The value is the first
-    /// event's number, and the note follows the last event.
+    /// Marks the actions that a timer created when a queued signal was about to end the stage, such as a reminder for a
+    /// cart that was bought during a pause. They run from the event number in the value up to the note's own event.
     Answered,
     /// Marks an execution that a public form started.
     FromForm,
@@ -107,7 +107,7 @@ impl Progress {
         NoteKey::Progress(place).write(self.encode(), false, None)
     }
 
-    /// This progress as a migration carries it to a new place.
+    /// Wraps this progress for a migration that moves its trigger or reminder to another place.
     pub(crate) fn moved(&self, from: &str, to: &str) -> MovedNote {
         let (from, to, value) = (from.to_owned(), to.to_owned(), self.encode());
         MovedNote { from, to, value }
@@ -161,17 +161,19 @@ pub(crate) fn activity(place: &str, visit: u32, time: Time) -> EventKind {
     NoteKey::Progress(place).write(Progress::Active(visit, time).encode(), true, Some(time))
 }
 
-/// The event that records the event time of a variable's value. Unless the value is inherited, that is the decision's own.
+/// The event that records the event time of a variable's value. `time` must be the decision's event time, unless the
+/// value is inherited in a merge.
 pub(crate) fn since(name: &str, time: Time, is_inherited: bool) -> EventKind {
     NoteKey::Since(name).write(Value::Timestamp(time), false, is_inherited.then_some(time))
 }
 
-/// The event that marks an execution as awaiting a wake, or removes the mark.
+/// The event that sets or clears [`Execution::awaits_wake`].
 pub(crate) fn wake(awaits: bool) -> EventKind {
     NoteKey::Wake.write(Value::Bool(awaits), false, None)
 }
 
-/// The event that marks the last waiting signal as having no time from its sender, unless the note is full.
+/// The event that records that the last queued signal came without an event time; `None` if too many are already
+/// listed.
 pub(crate) fn untimed(state: &Execution) -> Option<EventKind> {
     let (last, earlier) = state.waiting.split_last()?;
     let marked = earlier
@@ -183,7 +185,7 @@ pub(crate) fn untimed(state: &Execution) -> Option<EventKind> {
         .then(|| NoteKey::Untimed.write(Value::List(times), false, None))
 }
 
-/// The event that marks the actions since event `first` as already answered by the customer.
+/// The event that marks the actions since event `first` as obsolete; see [`NoteKey::Answered`].
 pub(crate) fn answered(first: u64) -> EventKind {
     NoteKey::Answered.write(unsigned(&first), false, None)
 }
@@ -230,7 +232,8 @@ impl Execution {
         self.note(NoteKey::FromForm).is_some()
     }
 
-    /// The event time of a variable's value, if it has one. Values that came with the entry have no note.
+    /// The event time of a variable's value, if it is set. Values from the entry signal date from the start of the
+    /// execution.
     pub(crate) fn value_since(&self, name: &str) -> Option<Time> {
         self.vars.get(name)?;
         let note = self.note(NoteKey::Since(name));
@@ -278,13 +281,13 @@ impl Execution {
         self.facts.extend(moved);
     }
 
-    /// Whether a waiting signal's time is only that of its arrival.
+    /// Whether a queued signal came without an event time, so that its `time` is really its arrival time.
     pub(crate) fn is_untimed(&self, signal: &Signal) -> bool {
         let note = self.note(NoteKey::Untimed).map(|note| &note.value);
         matches!((note, signal.time), (Some(Value::List(all)), Some(time)) if all.contains(&Value::Timestamp(time)))
     }
 
-    /// Whether the customer had already answered an action when a delayed timer created it.
+    /// Whether a timer created this action when a signal that ends the stage was already queued.
     pub(crate) fn is_answered(&self, action: u64) -> bool {
         self.note(NoteKey::Answered).is_some_and(|note| {
             number::<u64>(&note.value).is_some_and(|first| (first..note.position).contains(&action))
@@ -308,7 +311,7 @@ impl Execution {
         note.is_some_and(|note| note.value == Value::Bool(true)) && !self.is_ended()
     }
 
-    /// Whether a pending or failed action's result decides nothing, because a newer action has the same `await` name.
+    /// Whether a pending or failed action's result is ignored, because a newer action has the same `await` name.
     pub fn is_outdated(&self, number: u64) -> bool {
         let owed = self.owed.iter().map(|o| (o.number, &o.action.awaited));
         let mut all = owed.chain(self.failed.iter().map(|f| (f.number, &f.action.awaited)));
@@ -317,7 +320,8 @@ impl Execution {
         };
         match self.note(NoteKey::NewestAction(name)).map(|n| &n.value) {
             Some(Value::Int(newest)) => newest.cast_unsigned() > number,
-            // Below feature level 9, a newer action is known only until it is settled.
+            // There is no such note below feature level 9, so only a newer action that is still pending or failed can
+            // be detected.
             _ => all.any(|(other, awaited)| other > number && awaited.as_ref() == Some(name)),
         }
     }

@@ -26,9 +26,10 @@ use std::sync::Arc;
 pub enum Audience {
     /// A message to the customer: every check applies.
     Customer,
-    /// A message that the customer needs: holds and undeliverable addresses only.
+    /// A transactional message, which ignores opt-outs, caps and quiet hours. Holds and undeliverable addresses still
+    /// stop it.
     Required,
-    /// An email to staff: undeliverable addresses only.
+    /// An email to staff, which is only checked for an undeliverable address.
     Staff,
     /// A record update at an endpoint that the contact policy names: caps and quiet hours only.
     Record,
@@ -47,7 +48,7 @@ pub struct Screened {
     pub readdressed: Option<String>,
 }
 
-/// What screening the actions of one execution needs.
+/// The context for checking one execution's pending actions just before they are sent.
 pub struct Screen<'a> {
     /// The workspace's journeys.
     pub catalog: &'a dyn Catalog,
@@ -55,7 +56,7 @@ pub struct Screen<'a> {
     pub execution: &'a Execution,
     /// Whether an action for an endpoint or a worker contacts the customer.
     pub is_channel: &'a dyn Fn(&event::Action) -> bool,
-    /// Whether the sweep for the newest audience revisions has finished with the customer's shard.
+    /// Whether the newest audience revisions have been applied to every record in the customer's shard.
     pub is_swept: &'a dyn Fn() -> bool,
     pub now: Time,
     /// When sending last resumed after an interruption. Time spent waiting before then does not count towards an action being slow.
@@ -82,7 +83,8 @@ pub fn channel(action: &event::Action) -> Option<&str> {
     }
 }
 
-/// The time at which other messages stop waiting for a message that is stuck behind this endpoint action.
+/// When this action starts to count as slow. From then on, a message that is waiting for it no longer blocks later
+/// messages.
 pub fn patience_ends(owed: &Owed, resumed: Option<Time>) -> Option<Time> {
     let since = owed.decided.max(resumed)?;
     Some(since.plus(limits::ORDER_PATIENCE))
@@ -200,7 +202,8 @@ impl Screen<'_> {
         let on_channel = |other: &Owed| {
             other.action.kind.can_be_message() && channel(&other.action) == channel(&owed.action)
         };
-        // A message that waits for a worker, or for a slow or failing action in its own list, could hold the others up for days.
+        // Don't queue behind a message that is itself waiting for a worker, or for a slow or failing action earlier in
+        // its list. That could take days.
         let is_slow = |action: &Owed| {
             let is_overdue = patience_ends(action, self.resumed).is_some_and(|end| end <= self.now);
             is_overdue || action.next.is_some() || action.action.kind.is_work()
@@ -216,7 +219,8 @@ impl Screen<'_> {
                 .and_then(|v| message::action_at(v, &earlier.action.place));
             defined.is_none_or(|defined| message::is_internal(defined, self.customer))
         };
-        // A message behind a postponed one is postponed too, which starts its time limit and frees the rest of its list.
+        // Don't queue behind a postponed message either. The contact policy will postpone this one too, which starts
+        // its `max_delay` and unblocks the actions after it.
         let mut earlier = self
             .execution
             .owed
@@ -263,8 +267,8 @@ fn reads_only_customer(expression: &Expression) -> bool {
         && roots.all(|root| root.is_some_and(|root| root == "customer"))
 }
 
-/// Whether a call was rendered with an address that the customer no longer has. Its bytes must not change between attempts,
-/// so it cannot be redirected. If it has a phone number, that is taken as its recipient.
+/// Whether a webhook or call was rendered with an address that the customer no longer has. Its body must not change
+/// between attempts, so it cannot be redirected. If it uses both phone and email, only the phone number is checked.
 fn has_old_address(
     version: &Compiled,
     defined: &Action,
@@ -292,7 +296,8 @@ fn has_old_address(
     };
     let address = scope.customer.field(name).filter(|value| !is_blank(value));
     let is_removed = address.is_none();
-    // `capture` and `append` join the address with other values, which may change without it.
+    // Liquid's `capture` and `append` join the address with other values, so the result can change while the address
+    // stays the same.
     let has_same_address = |value: &Value| {
         let address = address.as_deref();
         address.is_some_and(|address| {
@@ -319,7 +324,8 @@ fn has_old_address(
                         Err(miss) => matches!(miss, Miss::Unknown(_)),
                     }
             };
-            // `{% if customer.phone %}` skips the output of a number that was removed.
+            // If the address was removed, `{% if customer.phone %}` now skips the expression that printed it, so
+            // `readings` would not show the change.
             let may_be_skipped = is_removed && is_comparable && text.needs_liquid();
             (may_be_skipped || text.readings(&version.base, scope).iter().any(is_outdated))
                 && !is_intact(text)
@@ -332,7 +338,8 @@ fn has_whole(text: &str, address: &str) -> bool {
     text.match_indices(address).any(|(at, _)| {
         let (before, after) = (&text[..at], &text[at + address.len()..]);
         let is_escape = ["\\n", "\\r", "\\t"].iter().any(|e| before.ends_with(e));
-        // A country code may be written in front of a number.
+        // Only an email address is checked for a prefix, because a template may put a country code before a phone
+        // number.
         let may_extend = address.contains('@') && !is_escape;
         let before = before.strip_suffix(['.', '-', '+', '_']).unwrap_or(before);
         !(after.starts_with(extends) || (may_extend && before.ends_with(extends)))

@@ -7,10 +7,10 @@ use crate::signal::{IMPORTED, Signal};
 use crate::time::Time;
 use crate::value::Value;
 
-/// The attribute that is true from the submission that creates a customer until something vouches for them.
+/// The attribute that is true from when a form creates a customer until a signal [confirms](vouches) them.
 const ATTRIBUTE: &str = "only_from_form";
 
-/// The `address_time` of a form's signal: the address may never have been the sender's.
+/// The `address_time` that marks a signal from a public form, where anyone can enter someone else's address.
 pub const UNVERIFIED: Time = Time(-1);
 
 fn is_marked(customer: &Customer) -> bool {

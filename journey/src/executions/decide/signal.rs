@@ -36,7 +36,8 @@ impl DecisionBuilder<'_> {
             return;
         }
         if self.refuse_if_before_start(signal) {
-            // The customer record has taken the signal's attributes regardless.
+            // The signal's attributes were still applied to the customer, so conditions must be re-evaluated after the
+            // import.
             if tells_of_customer(self.compiled, signal) {
                 self.leave_wake();
             }
@@ -84,7 +85,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Applies rules 2 to 6. `reported` is set for external signals, which are recorded as unmatched if they have no effect.
+    /// Applies a signal: sets facts, then tries exit rules, transitions and automatic moves. `reported` is set for
+    /// external signals, which are recorded as unmatched if they have no effect.
     pub(super) fn apply_signal(&mut self, signal: &Signal, reported: bool) {
         self.changed = false;
         self.by_timer = false;
@@ -175,14 +177,15 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Applies rules 3 to 5. Returns whether the signal triggered a move or an exit.
+    /// Tries exit rules, transitions and then automatic moves. Returns whether the signal triggered a move or an exit.
     fn react(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let moved = match self.exits(signal) {
             Ok(true) => return Ok(true),
             Ok(false) => self.transitions(signal),
             Err(EvaluationFailed) => Err(EvaluationFailed),
         };
-        // Activity counts even if another rule could not be computed, and before any condition is tried.
+        // Restart `idle` triggers even if another rule failed to evaluate. Do it before `settle`, which could take an
+        // `idle` transition whose period had run out.
         if !matches!(moved, Ok(true)) {
             self.restart_idle(signal);
         }
@@ -193,7 +196,7 @@ impl DecisionBuilder<'_> {
         Ok(moved)
     }
 
-    /// Rule 3: tries the exit rules that name the signal and, if any value has changed, those without `on`.
+    /// Tries the exit rules that name the signal and, if any value has changed, those without `on`.
     fn exits(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let all = self.changed || self.customer_new;
         self.first_exit(Some(signal), |exit| {
@@ -205,7 +208,7 @@ impl DecisionBuilder<'_> {
         })
     }
 
-    /// Rule 3, for the rules that name no signal.
+    /// Tries the exit rules without `on`. Returns whether the execution exited.
     pub(super) fn unnamed_exits(
         &mut self,
         signal: Option<&Signal>,
@@ -230,9 +233,11 @@ impl DecisionBuilder<'_> {
         Ok(false)
     }
 
-    /// Rule 4: takes the first transition that fires. The progress of other patterns is recorded only if the visit continues.
-    /// A transition with `on` and without `to` pre-empts only the other `on` transitions: `all`, `sequence` and `absent`
-    /// still count the signal, or they would wait for it in vain.
+    /// Takes the first transition that the signal fires. The progress of other triggers is recorded only if the visit
+    /// continues.
+    ///
+    /// A transition with `on` and without `to` pre-empts only the other `on` transitions. `all`, `sequence` and
+    /// `absent` still count the signal, or they would behave as if it had never arrived.
     fn transitions(&mut self, signal: &Signal) -> Result<bool, EvaluationFailed> {
         let Some(stage) = self.stage() else {
             return Ok(false);
@@ -360,7 +365,8 @@ impl DecisionBuilder<'_> {
                 within,
             } => {
                 let waits = self.armed(place);
-                // The wait for a field that is still unknown also runs from the start of the visit.
+                // If `within` reads a value that has not arrived, there is no timer yet, but the signal still cancels
+                // the wait.
                 let open = after.is_none()
                     && within.expression().is_some()
                     && !self.state.patterns.contains_key(place);
