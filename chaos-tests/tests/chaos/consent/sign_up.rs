@@ -291,3 +291,24 @@ async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> R
         "sign-up not confirmed",
     )
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_sign_up_journey_can_still_ask_after_a_pause_and_a_migration() -> Result<()> {
+    let (shop, url) = &open().await?;
+    let ann = "ann@example.org";
+    run(shop, 0, "journey deactivate signup --mode pause").await?;
+    browse(shop, "POST", url, &format!("email={ann}"))
+        .await?
+        .with_status(303)?;
+    run(shop, 0, "journey activate signup").await?;
+    eventually("the first link", || shop.subjects(ann).len() == 1).await?;
+
+    let text = std::fs::read_to_string(workspace().join("examples/signup/journeys/journey.yaml"))?;
+    publish(&shop.client, &text.replace("30d", "20d")).await?;
+    let migrate = "execution migrate --journey signup --from 1 --to 2 --reason test";
+    run(shop, 0, &format!("{migrate} --customer email={ann}")).await?;
+    browse(shop, "POST", url, &format!("email={ann}&page=blog"))
+        .await?
+        .with_status(303)?;
+    eventually("the second link", || shop.subjects(ann).len() == 2).await
+}
