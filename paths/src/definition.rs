@@ -64,6 +64,19 @@ pub enum Source {
     },
 }
 
+impl Source {
+    /// The expression to evaluate. Multiplying makes `+` add fields of numeric text instead of joining them.
+    fn expression(&self) -> String {
+        match self {
+            Source::Typed {
+                kind: Some(kind),
+                from,
+            } if kind == "number" && from.contains('+') => format!("1 * ({from})"),
+            Source::From(from) | Source::Typed { from, .. } => from.clone(),
+        }
+    }
+}
+
 /// A milestone on the way: `on`, `all` or `sequence` leads to it.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -303,9 +316,8 @@ impl Definition {
             });
         }
         for (name, source) in &self.variables {
-            let (Source::From(from) | Source::Typed { from, .. }) = source;
             let known = query.variables.entry(name.clone());
-            known.or_insert_with(|| from.clone());
+            known.or_insert_with(|| source.expression());
         }
         query
     }

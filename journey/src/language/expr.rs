@@ -273,6 +273,12 @@ impl Expression {
         self.eval_in(&base.zone, base, scope)
     }
 
+    /// The value of an expression that is used as a number.
+    pub(crate) fn amount(&self, base: &Base, scope: &Scope<'_>) -> Result<Value, Miss> {
+        let value = eval::Eval::new(base, scope).amount(&self.node)?;
+        Ok(value.into_owned())
+    }
+
     /// Evaluates the expression, reading times without an offset in `zone`.
     ///
     /// # Errors

@@ -115,6 +115,29 @@ fn attributes_are_read_by_their_meaning() {
 }
 
 #[test]
+fn plus_joins_numeric_text_unless_the_result_is_used_as_a_number() {
+    let signals = [r#"crm.set attributes={"a":"030","b":"12","c":"03012","d":"5"}"#.to_owned()];
+    for when in [
+        "$a + $b == '03012'",
+        "$a + $b == $c",
+        "$a + $b in ['03012']",
+        "$a + $b < '1'",
+        "$a + $b + '-' == '03012-'",
+        "($a + $b).startsWith('0301')",
+        "int($a + $b) == 3012",
+        "$a + $b == 42",
+        "$a + $b in [42]",
+        "$a + $b + $d == 47",
+        "$a + $b > $d && $a + $b < $c",
+        "1 * ($a + $b) == 42 && -($a + $b) == -42",
+        "($d > 1 ? $a + $b : $c) == 42",
+    ] {
+        let when = when.replace('$', "customer.");
+        assert_eq!(verdict("", &when, &signals, "1h"), "yes", "{when}");
+    }
+}
+
+#[test]
 fn totals_read_numeric_text_and_are_unknown_where_a_failure_matters() {
     const LARGE: &str = "count(a.order, 9d, signal.data.n > 100)";
     const SUM: &str = "sum(a.order, 9d, signal.data.n)";

@@ -252,7 +252,7 @@ impl Measure {
         let MeasureKind::Sum(value) = &self.kind else {
             return Ok(Some(1));
         };
-        let value = value.eval(base, &scope)?;
+        let value = value.amount(base, &scope)?;
         match reading::number(&value) {
             Some(Value::Int(number)) => Ok(Some(number.saturating_mul(UNITS as i64))),
             Some(Value::Double(number)) => Ok(Some((number * UNITS).round() as i64)),

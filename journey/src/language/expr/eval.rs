@@ -11,7 +11,7 @@ use super::operators;
 use super::tree::{Node, Op, Path};
 use super::{Base, Batch, Bindings, Miss, Scope};
 use crate::audience::Reading;
-use crate::reading::Rules;
+use crate::reading::{self, Rules};
 use crate::value::Value;
 use jiff::tz::TimeZone;
 use std::borrow::Cow;
@@ -123,10 +123,35 @@ impl<'a> Eval<'a> {
 
     /// Evaluates an operand that must be a number.
     fn number(&mut self, node: &'a Node) -> Out<'a> {
-        let value = self.eval(node)?;
+        let value = self.amount(node)?;
         match self.is_lenient {
             true => lenient::number(node, value),
             false => Ok(value),
+        }
+    }
+
+    /// Evaluates a node whose value is used as a number.
+    pub(super) fn amount(&mut self, node: &'a Node) -> Out<'a> {
+        let value = self.eval(node)?;
+        self.added(node, value)
+    }
+
+    /// In lenient mode, replaces a value that `+` has joined from fields of numeric text with their sum.
+    fn added(&mut self, node: &'a Node, value: Cow<'a, Value>) -> Out<'a> {
+        match node {
+            _ if !self.is_lenient || !matches!(*value, Value::String(_)) => Ok(value),
+            Node::If(parts) => match self.condition(&parts[0], "?")? {
+                true => self.added(&parts[1], value),
+                false => self.added(&parts[2], value),
+            },
+            Node::Binary(Op::Add, sides) if lenient::is_data(node) => {
+                let (left, right) = (self.amount(&sides[0])?, self.amount(&sides[1])?);
+                match reading::number(&left).zip(reading::number(&right)) {
+                    Some((left, right)) => self.binary(Op::Add, &left, &right).map(Cow::Owned),
+                    None => Ok(value),
+                }
+            }
+            _ => Ok(value),
         }
     }
 
@@ -146,8 +171,11 @@ impl<'a> Eval<'a> {
             false => (self.eval_nullable(left), self.eval_nullable(right)),
         };
         let [left, right] = match values {
-            (Ok(left), Ok(right)) if self.is_lenient => {
-                lenient::operands(op, sides, [left, right])?
+            (Ok(a), Ok(b))
+                if self.is_lenient
+                    && lenient::prefers_numbers(op, sides, [a.as_ref(), b.as_ref()]) =>
+            {
+                lenient::operands(op, sides, [self.added(left, a)?, self.added(right, b)?])?
             }
             (Ok(left), Ok(right)) => [left, right],
             (a, b) => return Err(both(a, b)),
@@ -157,7 +185,9 @@ impl<'a> Eval<'a> {
 
     fn call(&mut self, function: Function, nodes: &'a [Node]) -> Out<'a> {
         let args = match (function, nodes) {
-            (Function::ToInt | Function::ToDouble, [node]) => vec![self.number(node)?],
+            (Function::ToInt | Function::ToDouble, [node]) if self.is_lenient => {
+                vec![lenient::number(node, self.eval(node)?)?]
+            }
             (Function::ToTime | Function::ToDuration | Function::ToBool, [node, rest @ ..])
                 if self.is_lenient =>
             {
@@ -272,7 +302,7 @@ impl<'a> Eval<'a> {
     pub(super) fn condition(&mut self, node: &'a Node, by: &str) -> Result<bool, Miss> {
         let value = self.filled(node)?;
         if let (Value::String(text), true) = (value.as_ref(), self.is_lenient)
-            && let Some(truth) = crate::reading::boolean(text)
+            && let Some(truth) = reading::boolean(text)
         {
             return Ok(truth);
         }

@@ -57,33 +57,42 @@ fn is_formatted(value: &Value) -> bool {
     matches!(value, Value::String(text) if text.contains([',', '$', '€', '£', '¥']) && text.chars().all(is_part))
 }
 
-/// Converts both operands if the operation is on numbers: one of them is a number, or both are fields with numeric text.
-/// Two texts are equal only if they are identical, because they may be IDs.
+/// Whether a node reads a field, or combines fields with `+`.
+pub(super) fn is_data(node: &Node) -> bool {
+    match node {
+        Node::Path(_) | Node::Select(..) | Node::Index(..) | Node::Local => true,
+        Node::Binary(Op::Add, sides) => sides.iter().all(is_data),
+        _ => false,
+    }
+}
+
+fn is_number(value: &Value) -> bool {
+    matches!(value, Value::Int(_) | Value::Double(_))
+}
+
+/// Whether an operation uses its operands as numbers if it can.
+pub(super) fn prefers_numbers(op: Op, nodes: &[Node; 2], values: [&Value; 2]) -> bool {
+    let has_number = values.into_iter().any(is_number);
+    match op {
+        _ if nodes.iter().any(names_null) => false,
+        Op::In => matches!(values[1], Value::List(items) if items.iter().any(is_number)),
+        // Two texts may be IDs, so they are compared and joined as they are.
+        Op::Equal | Op::NotEqual | Op::Add => has_number,
+        Op::Multiply | Op::Divide | Op::Modulo => true,
+        _ => has_number || nodes.iter().all(is_data),
+    }
+}
+
+/// Converts the operands of an operation that [prefers numbers](prefers_numbers), unless it can do without them.
 pub(super) fn operands<'a>(
     op: Op,
     nodes: &[Node; 2],
     values: [Cow<'a, Value>; 2],
 ) -> Result<[Cow<'a, Value>; 2], Miss> {
-    let has_number = values
-        .iter()
-        .any(|v| matches!(**v, Value::Int(_) | Value::Double(_)));
-    let is_data = |node: &Node| {
-        matches!(
-            node,
-            Node::Path(_) | Node::Select(..) | Node::Index(..) | Node::Local
-        )
-    };
-    let numeric = values
-        .iter()
-        .filter_map(|value| reading::number(value))
-        .count();
     let is_numeric = match op {
-        _ if nodes.iter().any(names_null) => false,
         Op::In => false,
-        Op::Equal | Op::NotEqual => has_number,
         Op::Multiply | Op::Divide | Op::Modulo => true,
-        Op::Add => has_number || (nodes.iter().all(is_data) && numeric == 2),
-        _ => has_number || (nodes.iter().all(is_data) && numeric > 0),
+        _ => values.iter().any(|value| reading::number(value).is_some()),
     };
     if !is_numeric {
         return Ok(values);
