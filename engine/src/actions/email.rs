@@ -221,7 +221,7 @@ fn compose(
     context: &ActionContext,
     attempt: &Attempt,
     relay: &Relay,
-    action: EmailAction,
+    mut action: EmailAction,
     audience: Audience,
 ) -> Result<Composed, AttemptResult> {
     let templates = context.templates(&attempt.customer.workspace);
@@ -263,20 +263,21 @@ fn compose(
             link: links::link_of(attempt, reader, about(attempt)),
         }),
     };
+    let class = attempt.with_definition(|defined, customer| {
+        action.decode_subject(&defined.body);
+        match MessageClass::of(&attempt.key.journey, defined, customer) {
+            MessageClass::Journey | MessageClass::Required if reader == Reader::Other => {
+                OTHER_READER
+            }
+            class => class.word(),
+        }
+    });
     action
         .message(relay, &templates, to, links.as_ref())
         .and_then(|(email, omitted, rendered)| {
             let senders = context.senders(&attempt.customer.workspace);
             senders.check(&email.from)?;
             let id = compose::message_id(&attempt.idempotency_key());
-            let class = attempt.with_definition(|action, customer| {
-                match MessageClass::of(&attempt.key.journey, action, customer) {
-                    MessageClass::Journey | MessageClass::Required if reader == Reader::Other => {
-                        OTHER_READER
-                    }
-                    class => class.word(),
-                }
-            });
             Ok(Composed {
                 delivery: Delivery {
                     to: attempt.action.to.clone(),

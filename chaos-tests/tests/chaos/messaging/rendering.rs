@@ -68,3 +68,26 @@ async fn only_the_message_that_exceeds_its_budget_fails() -> Result<()> {
     }
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_author_can_encode_a_subject_but_a_value_cannot() -> Result<()> {
+    const SUBJECT: &str = "=?UTF-8?Q?Gr=C3=BC?= =?iso-8859-1?B?32U=?= an {{ customer.name }}";
+    let shop = Shop::open(Setup::default()).await?;
+    let template = format!("Subject: {SUBJECT}\n\nHello");
+    shop.client
+        .put_template("order", &template, None, "test")
+        .await?;
+    publish(&shop.client, ORDER).await?;
+    let inline = ORDER.replace("journey: order", "journey: inline");
+    let keys = format!("subject: '{SUBJECT}', text: Hello");
+    publish(&shop.client, &inline.replace("template: order", &keys)).await?;
+
+    let attributes = json!({ "name": "=?utf-8?q?hidden?=", "email": "ann@example.org" });
+    shop.tell("shop.order", "ann", attributes).await?;
+    eventually("both messages arrive", || shop.relay.count() == 2).await?;
+    for mail in shop.relay.got() {
+        let subject = mail.header("Subject");
+        ensure!(subject == "Grüße an =?utf-8?q?hidden?=", "{subject}");
+    }
+    Ok(())
+}

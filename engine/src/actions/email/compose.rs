@@ -1,6 +1,6 @@
 //! Builds an email from an action. Users' values are escaped in both headers and HTML.
 
-use super::headers::{address_header, header, subject_header};
+use super::headers::{address_header, decode_authored, header, subject_header};
 use super::links::{self, Links};
 use super::relay::Relay;
 use super::template::{Library, Recipient, Source, fallback_advice, link_warnings};
@@ -10,6 +10,7 @@ use lettre::address::{Address, Envelope};
 use lettre::message::header;
 use lettre::message::{Mailbox, MultiPart, SinglePart};
 use sha2::{Digest, Sha256};
+use sojourn_journey::compiled::Body;
 use sojourn_journey::event::Action;
 use sojourn_journey::execution::ROUND;
 use sojourn_journey::outline::MOVE;
@@ -127,6 +128,17 @@ impl EmailAction {
                 Some(other) => return Err(format!("`with` must be a map, found {}", other.kind())),
             },
         })
+    }
+
+    /// Decodes the words of the action's own subject that its author encoded.
+    pub fn decode_subject(&mut self, defined: &Body) {
+        if let (Some(subject), Body::Map(keys)) = (&mut self.subject, defined) {
+            match keys.get("subject") {
+                Some(Body::Text(text)) => *subject = decode_authored(subject, &text.source),
+                Some(Body::Plain(text)) => *subject = decode_authored(subject, &text.to_text()),
+                _ => {}
+            }
+        }
     }
 
     /// Renders the subject and both parts. A template needs the recipient.

@@ -5,10 +5,12 @@ use base64::prelude::BASE64_STANDARD;
 use lettre::message::header::{self, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Mailboxes};
 
-/// The longest address that is written on one line. RFC 5322 allows 998 characters, including the header's name.
-const ADDRESS_LINE: usize = 900;
+/// The longest address or word that is written on one line. RFC 5322 allows 998 characters, including the header's name.
+const LINE_BYTES: usize = 900;
 /// The bytes in one encoded word. RFC 2047 allows 76 characters on its line.
 const WORD_BYTES: usize = 39;
+/// How many words of a subject may be decoded, which bounds the work for a huge one.
+const AUTHORED_WORDS: usize = 100;
 
 /// A header with one address. lettre writes an ASCII name with punctuation in base64, which some clients decode before they
 /// split the header at commas, so such a name is quoted here.
@@ -18,7 +20,7 @@ pub(super) fn address_header<H: header::Header + From<Mailboxes>>(mailbox: Mailb
     if written.starts_with('"')
         && is_printable
         && !written.contains("=?")
-        && written.len() <= ADDRESS_LINE
+        && written.len() <= LINE_BYTES
     {
         return HeaderValue::dangerous_new_pre_encoded(H::name(), written.clone(), written);
     }
@@ -27,6 +29,30 @@ pub(super) fn address_header<H: header::Header + From<Mailboxes>>(mailbox: Mailb
 
 pub(super) fn header(name: &'static str, value: &str) -> HeaderValue {
     HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
+}
+
+/// Decodes the encoded words (RFC 2047) that a rendered subject has from its author's `source`. Those in values stay text.
+pub(super) fn decode_authored(subject: &str, source: &str) -> String {
+    let decode = |word: &str| {
+        let line = format!("Subject: {word}");
+        let (header, _) = mailparse::parse_header(line.as_bytes()).ok()?;
+        Some(header.get_value()).filter(|text| text != word)
+    };
+    let (mut text, mut follows_encoded) = (String::new(), false);
+    for (index, word) in subject.split(' ').enumerate() {
+        let is_authored = index < AUTHORED_WORDS
+            && word.len() <= LINE_BYTES
+            && word.contains("=?")
+            && source.contains(word);
+        let decoded = if is_authored { decode(word) } else { None };
+        // The space between two encoded words is not part of the text.
+        if index > 0 && !(follows_encoded && decoded.is_some()) {
+            text.push(' ');
+        }
+        text.push_str(decoded.as_deref().unwrap_or(word));
+        follows_encoded = decoded.is_some();
+    }
+    text
 }
 
 /// lettre leaves ASCII as it is, so clients would decode a value such as `=?utf-8?q?hidden?=`. Such a subject is encoded

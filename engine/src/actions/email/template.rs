@@ -33,6 +33,7 @@ pub use recipient::Recipient;
 pub use source::{Source, is_layout, layout_name, outdated, subject};
 
 use super::compose::{Content, one_line};
+use super::headers::decode_authored;
 use colour::Colour;
 use error::{Part, SyntaxError};
 use header::{Key, Sections};
@@ -136,7 +137,7 @@ impl Template {
             date_warnings: Vec::new(),
             omitted: Vec::new(),
         };
-        let subject = values.verbatim(&self.subject)?;
+        let subject = decode_authored(&values.verbatim(&self.subject)?, &self.subject.source);
         let preheader = match &self.preheader {
             Some(preheader) => one_line(&values.verbatim(preheader)?),
             None => String::new(),
