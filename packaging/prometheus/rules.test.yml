@@ -296,7 +296,7 @@ tests:
     interval: 1m
     input_series:
       - *up
-      - { series: 'sojourn_problems{job="sojourn", instance="a", kind="token_expiring"}', values: "1x70" }
+      - { series: 'sojourn_notices{job="sojourn", instance="a", kind="token_expiring"}', values: "1x70" }
     promql_expr_test:
       - expr: *firing
         eval_time: 65m

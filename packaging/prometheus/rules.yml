@@ -34,14 +34,14 @@ groups:
       - alert: SojournDegraded
         expr: |
           max by (job, kind) (sojourn_problems
-            unless sojourn_problems{kind=~"versions_differ|change_paused|near_limit|sending_paused|paused_after_restore|expired_backups|token_expiring"}) > 0
+            unless sojourn_problems{kind=~"versions_differ|change_paused|near_limit|sending_paused"}) > 0
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "The cluster has the problem {{ $labels.kind }}."
           description: "`sojourn cluster status` suggests a fix."
       - alert: SojournNeedsAttention
-        expr: max by (job, kind) (sojourn_problems{kind=~"paused_after_restore|expired_backups|token_expiring"}) > 0
+        expr: max by (job, kind) (sojourn_notices{kind=~"node_slow|paused_after_restore|expired_backups|token_expiring"}) > 0
         for: 1h
         labels: { severity: warning }
         annotations:

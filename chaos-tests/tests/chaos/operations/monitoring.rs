@@ -110,9 +110,11 @@ async fn delays_appear_in_the_metrics_and_clear_again() -> Result<()> {
         r#"sojourn_request_duration_seconds_count{method="/hooks/{token}"} 1"#,
     )?;
     ensure!(!metrics.contains("a-secret"));
-    for selector in RULES.split("sojourn_problems{kind").skip(1) {
-        for kind in selector.split('"').nth(1).context("a value")?.split('|') {
-            says(&metrics, &format!("sojourn_problems{{kind=\"{kind}\"}}"))?;
+    for name in ["sojourn_problems{kind", "sojourn_notices{kind"] {
+        for selector in RULES.split(name).skip(1) {
+            for kind in selector.split('"').nth(1).context("a value")?.split('|') {
+                says(&metrics, &format!("{name}=\"{kind}\"}}"))?;
+            }
         }
     }
     Ok(())

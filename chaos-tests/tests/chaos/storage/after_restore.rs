@@ -363,6 +363,10 @@ async fn a_lost_clusters_backups_are_reported_until_they_are_deleted() -> Result
     );
     new.server.faults()?.skip(DAY * 2)?;
     until_notice(&new.server, "expired_backups", true).await?;
+    // The alert rules of 0.3.0 must not take the notice for a degraded cluster.
+    let (_, metrics) = new.server.http("/metrics").await?;
+    ensure!(metrics.contains(r#"sojourn_notices{kind="expired_backups"} 1"#));
+    ensure!(metrics.contains(r#"sojourn_problems{kind="expired_backups"} 0"#));
     says(&run(&new.server, 0, &show).await?, "past their retention")?;
     backup(&new.server, &place).await?;
 

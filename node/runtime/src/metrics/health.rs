@@ -5,6 +5,14 @@ use crate::context::ApiContext;
 use crate::health::problems;
 use sojourn_proto::v1::{Breaker, HealthLevel, NodeStatus};
 
+/// The only notices that `sojourn_problems` counts. Released alert rules take any other kind for a degraded cluster.
+const NOTICES_IN_PROBLEMS: [&str; 4] = [
+    "versions_differ",
+    "change_paused",
+    "near_limit",
+    "sending_paused",
+];
+
 #[rustfmt::skip]
 pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
     let status = crate::health::status(&api.membership);
@@ -28,8 +36,13 @@ pub fn collect(scrape: &mut Scrape, api: &ApiContext) {
     let help = "This node's system clock minus the confirmed time";
     scrape.add_one("sojourn_clock_error_seconds", help, &[], sojourn_engine::clock::system_error().seconds());
     for kind in problems::KINDS.iter().copied() {
-        let count = status.problems.iter().filter(|problem| problem.kind == kind).count() as u64;
-        scrape.add(&[("kind", kind)], &[("sojourn_problems", "Problems that cluster status shows", count)]);
+        let found = status.problems.iter().filter(|problem| problem.kind == kind);
+        let notices = found.clone().filter(|problem| problem.level() == HealthLevel::Notice).count() as u64;
+        let count = found.count() as u64 - if NOTICES_IN_PROBLEMS.contains(&kind) { 0 } else { notices };
+        scrape.add(&[("kind", kind)], &[
+            ("sojourn_problems", "Problems that cluster status shows", count),
+            ("sojourn_notices", "Notices that cluster status shows", notices),
+        ]);
     }
     let is_own = |node: &&NodeStatus| node.info.as_ref().is_some_and(|info| info.id == status.node);
     if let Some(own) = status.nodes.iter().find(is_own) {
