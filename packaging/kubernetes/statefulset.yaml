@@ -94,9 +94,8 @@ spec:
             requests:
               cpu: "1"
               memory: 2Gi
-            # Without a limit, reports and the memory alert go by the machine's memory.
-            limits:
-              memory: 4Gi
+            # Set a limit that suits your nodes. Without one, reports and the memory alert go by the machine's memory.
+            #limits: { memory: 4Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

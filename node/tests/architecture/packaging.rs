@@ -101,7 +101,8 @@ fn the_stateful_set_matches_its_configuration() {
     let user = format!("\nUSER {}:", pod["securityContext"]["runAsUser"]);
     assert!(read("packaging/image/Containerfile").contains(&user));
 
-    assert!(container["resources"]["limits"]["memory"].is_string());
+    // A default limit would kill the pods of a larger cluster when it upgrades.
+    assert!(container["resources"]["limits"].is_null());
     let mounts = container["volumeMounts"].as_array().expect("a list");
     let keys = mounts
         .iter()
