@@ -1,6 +1,6 @@
 //! Everything that programs use of a released version must stay: the API, commands and their flags, and configuration keys.
 //! `released/` has a folder for each release, which is never edited. Metrics, `--json` output and stored data are covered by
-//! the test `kept` in `chaos-tests`.
+//! the tests in `compatibility` in `chaos-tests`.
 
 use crate::read;
 use clap::CommandFactory;
@@ -12,11 +12,12 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// The commit or version of each release, and the number of RPCs that it serves.
-const RELEASES: [(&str, usize); 4] = [
+const RELEASES: [(&str, usize); 5] = [
     ("b8c0607", 35),
     ("57cc7a0", 83),
     ("586e3ea5", 198),
     ("0.3.0", 279),
+    ("0.4.0", 300),
 ];
 
 #[path = "released/586e3ea5/node.rs"]

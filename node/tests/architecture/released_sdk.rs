@@ -57,3 +57,6 @@ mod level_8;
 
 #[path = "released/0.3.0/sdk.rs"]
 mod level_9;
+
+#[path = "released/0.4.0/sdk.rs"]
+mod level_10;
