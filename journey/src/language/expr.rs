@@ -76,9 +76,10 @@ pub struct Base {
     pub zone: TimeZone,
     /// The defaults for dates and numbers in messages.
     pub formats: Formats,
-    /// Visits that began from this time on use the current [`Rules`]; `None` until the cluster's upgrade is finished.
+    /// Visits that start at or after this time read values with [`Rules::Current`], and older
+    /// visits keep the behaviour of 0.3.0. `None` until the cluster's upgrade is finished.
     pub corrected_from: Option<Time>,
-    /// Whether null is missing and numeric text is a number, as in audiences.
+    /// Whether to treat null as a missing value and numeric strings as numbers, as audiences do.
     pub(crate) is_lenient: bool,
     /// Whether `signal.attributes` is available.
     pub(crate) reads_attributes: bool,
@@ -116,7 +117,7 @@ impl Base {
         }
     }
 
-    /// The rules of a visit that began at this time.
+    /// Which release's rules for reading values apply to a visit that started at `began`.
     pub(crate) fn rules_at(&self, began: Time) -> Rules {
         match self.corrected_from {
             Some(from) if from <= began => Rules::Current,
@@ -124,12 +125,12 @@ impl Base {
         }
     }
 
-    /// The rules of new visits, and of everything outside an execution.
+    /// The rules for reading values in new visits, and outside executions.
     pub(crate) fn newest_rules(&self) -> Rules {
         self.rules_at(Time(i64::MAX))
     }
 
-    /// The rules of one evaluation.
+    /// The rules for reading values in `scope`, which depend on when its visit started.
     pub(crate) fn rules(&self, scope: &Scope<'_>) -> Rules {
         match scope.execution {
             Some(execution) => self.rules_at(execution.visit.began.at),
@@ -147,12 +148,12 @@ impl Default for Base {
 /// The data that an expression can read. Anything omitted is unknown.
 #[derive(Clone, Copy, Debug)]
 pub struct Scope<'a> {
-    /// The signal being decided.
+    /// The signal being processed, if any.
     pub signal: Option<&'a Signal>,
     pub customer: &'a Customer,
     /// The execution: its stage, variables, facts, and results of actions (facts `action.<name>.status`).
     pub execution: Option<&'a Execution>,
-    /// The time of the decision (`at`).
+    /// The processing time, which expressions read as `now`.
     pub now: Time,
 }
 
@@ -205,7 +206,7 @@ pub struct Refused {
     pub place: Option<(u32, u32)>,
 }
 
-/// One part of a condition, for `why`.
+/// One operand of a condition's outermost `&&` or `||`, with its result, as `why` shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConditionPart {
     /// The source text of this part.
@@ -293,7 +294,7 @@ impl Expression {
     /// Whether the condition holds.
     ///
     /// # Errors
-    /// As [`Expression::eval`]; a value that is not a truth value is an error too.
+    /// As [`Expression::eval`]; a result that is not a boolean is an error too.
     pub fn holds(&self, base: &Base, scope: &Scope<'_>) -> Result<bool, Miss> {
         holds(&self.node, base, scope)
     }
@@ -329,7 +330,8 @@ impl Expression {
             .collect()
     }
 
-    /// Whether one of the [`parts`](Expression::parts) is enough (they are joined by `||`); else all must hold.
+    /// Whether the [`parts`](Expression::parts) are joined by `||`, so that one true part is
+    /// enough.
     pub fn any_part_is_enough(&self) -> bool {
         self.joined == split::Joined::Any && !self.parts.is_empty()
     }
@@ -357,7 +359,8 @@ impl Expression {
         &self.found.happened
     }
 
-    /// Whether the condition can become true just because the period of a `happened` runs out.
+    /// Whether the condition can become true through the passage of time alone, as
+    /// `!happened(web.login, 30d)` does.
     pub(crate) fn turns_true_with_time(&self) -> bool {
         happened::turns_true_with_time(&self.node, false)
     }
@@ -372,8 +375,9 @@ impl Expression {
         need::never_holds(&self.node, tree::Root::of(root))
     }
 
-    /// The dividend and divisor of each division that may drop the fraction of numbers from data. `fractional` names the
-    /// variables that never hold a whole number.
+    /// The dividend and divisor of each division that may truncate, because both may be integers
+    /// and at least one comes from data. `fractional` names the variables that never hold an
+    /// integer.
     pub(crate) fn truncating_divisions(
         &self,
         fractional: &BTreeSet<&str>,
@@ -386,12 +390,13 @@ impl Expression {
         self.found.needs_re2
     }
 
-    /// Whether the value may be built from a path that `is_wanted` accepts, rather than only chosen by it.
+    /// Whether the result may contain the value of a path that `is_wanted` accepts. A path that
+    /// only selects a branch, like `a` in `a ? b : c`, does not count.
     pub(crate) fn may_return(&self, is_wanted: &dyn Fn(&str) -> bool) -> bool {
         self.node.may_return(is_wanted)
     }
 
-    /// Whether the value may be a whole number.
+    /// Whether the result may be an integer.
     pub(crate) fn may_be_whole(&self) -> bool {
         division::may_be_whole(&self.node, &BTreeSet::new())
     }
@@ -401,7 +406,6 @@ impl Expression {
         &self.found.roots_alone
     }
 
-    /// The value, where the expression is a constant.
     pub fn constant(&self) -> Option<&Value> {
         match &self.node {
             Node::Literal(value) => Some(value),
@@ -488,7 +492,7 @@ fn parse_error(source: &str, errors: &cel::ParseErrors) -> Refused {
     }
 }
 
-/// Explains a comparison between a number and a string that only looks like it.
+/// Explains why `==` is false when it compares a number with a numeric string, as in `5 == "5"`.
 fn number_in_text(node: &Node, base: &Base, scope: &Scope<'_>) -> Option<String> {
     let Node::Binary(tree::Op::Equal, sides) = node else {
         return None;

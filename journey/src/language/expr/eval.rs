@@ -27,11 +27,12 @@ pub(super) struct Eval<'a> {
     /// If present, names are resolved here instead of in `scope`.
     bindings: Option<&'a Bindings<'a>>,
     journey: lookup::Journey,
-    /// Set inside a Liquid text.
+    /// Set if the expression is part of a Liquid template.
     pub(super) embedded: Option<Embedded<'a>>,
     pub(super) batch: Option<&'a Batch>,
     pub(super) left: u64,
-    /// The first limit that was exceeded, even if an operator has absorbed its error.
+    /// The first limit that was exceeded. It is recorded even if an operator such as `||` discards
+    /// the error.
     pub(super) exceeded: Option<String>,
     /// The zone of times without an offset.
     pub(super) zone: TimeZone,
@@ -40,7 +41,7 @@ pub(super) struct Eval<'a> {
     pub(super) locals: Vec<Cow<'a, Value>>,
     pub(super) reading: Reading,
     pub(super) rules: Rules,
-    /// See [`lenient`].
+    /// Whether to coerce loosely typed data, as [`lenient`] describes.
     is_lenient: bool,
     reads_attributes: bool,
 }
@@ -450,7 +451,7 @@ impl<'a> Eval<'a> {
     }
 }
 
-/// Adds the missing path to a miss from `select` or `index_into`.
+/// Adds the name of the missing value to a [`Miss::Unknown`] from `select` or `index_into`.
 fn named(miss: Miss, node: &Node) -> Miss {
     match miss {
         Miss::Unknown(paths) if paths.is_empty() => Miss::Unknown(vec![node.written()]),
@@ -462,7 +463,8 @@ pub(super) fn truth<'a>(value: bool) -> Cow<'a, Value> {
     Cow::Owned(Value::Bool(value))
 }
 
-/// Combines two misses. Unknown takes precedence over an error, and lists the paths of both.
+/// Combines the failures of two operands. Unknown takes precedence over an error, and lists the
+/// paths of both.
 pub(super) fn worse(first: Option<Miss>, second: Miss) -> Miss {
     match (first, second) {
         (Some(Miss::Unknown(mut a)), Miss::Unknown(b)) => {

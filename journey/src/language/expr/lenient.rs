@@ -1,5 +1,6 @@
-//! How audiences read loosely typed data. Null is missing, and text counts as the number or truth value that it spells,
-//! so a customer from a CSV file matches like one from the API.
+//! Type coercion for audiences. Null counts as missing, and strings such as `"5"` and `"true"`
+//! count as numbers and booleans, so a customer imported from a CSV file matches like one sent
+//! through the API.
 
 use super::Miss;
 use super::eval::Out;
@@ -15,7 +16,8 @@ pub(super) fn is_missing(node: &Node, value: &Value) -> bool {
         && matches!(node, Node::Path(_) | Node::Select(..) | Node::Index(..))
 }
 
-/// Whether an operand is `null`, or a list with it. The other operand may then be null too.
+/// Whether an operand is the literal `null`, or a list that contains it. In a test such as
+/// `customer.plan == null`, a null on the other side must not count as missing.
 pub(super) fn names_null(node: &Node) -> bool {
     match node {
         Node::List(items) => items.iter().any(names_null),
@@ -23,7 +25,7 @@ pub(super) fn names_null(node: &Node) -> bool {
     }
 }
 
-/// Whether text spells this number or truth value.
+/// Whether the string `text` represents the number or boolean `other`.
 pub(super) fn spells(text: &Value, other: &Value) -> bool {
     match (text, other) {
         (Value::String(text), Value::Bool(truth)) => reading::boolean(text) == Some(*truth),
@@ -31,7 +33,8 @@ pub(super) fn spells(text: &Value, other: &Value) -> bool {
     }
 }
 
-/// Converts numeric text. Blank text counts as missing, and any other value is left for the operator to judge.
+/// Converts a numeric string to a number. A blank string counts as missing, a formatted amount such
+/// as `$40` is an error, and other values are returned unchanged.
 pub(super) fn number<'a>(node: &Node, value: Cow<'a, Value>) -> Out<'a> {
     match reading::number(&value) {
         Some(number) => Ok(Cow::Owned(number)),
@@ -51,7 +54,8 @@ pub(super) fn filled<'a>(node: &Node, value: Cow<'a, Value>) -> Out<'a> {
     }
 }
 
-/// Whether a value is an amount such as `0,00` or `$40`, which must not pass for text that differs from every number.
+/// Whether a value is a formatted amount such as `0,00` or `$40`. Comparing it as a plain string
+/// would silently make `amount != 0` true for `0,00`.
 fn is_formatted(value: &Value) -> bool {
     let is_part = |c: char| c.is_ascii_digit() || " .,-$€£¥".contains(c);
     matches!(value, Value::String(text) if text.contains([',', '$', '€', '£', '¥']) && text.chars().all(is_part))
