@@ -95,7 +95,7 @@ pub struct Counted {
 pub struct Outcome {
     /// The customer record.
     pub customer: Arc<Customer>,
-    /// The executions that have events.
+    /// The executions that have events, except skipped ones.
     pub executions: Vec<Arc<Execution>>,
 }
 

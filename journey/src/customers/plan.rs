@@ -197,7 +197,7 @@ pub fn plan_capped(
             [run] if is_routine && run.instance.is_none() && catalog.is_plain(journey) => {
                 planning.only_run(run)
             }
-            _ => planning.journey(&customer, journey, runs),
+            runs => planning.journey(&customer, journey, runs),
         }
     }
     if changes

@@ -16,9 +16,10 @@ use sojourn_journey::audience::Memberships;
 use sojourn_journey::broadcast::{ENROLLED, of_journey};
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::Moment;
+use sojourn_journey::evolve::evolve;
 use sojourn_journey::feature::Feature;
 use sojourn_journey::notice::is_internal;
-use sojourn_journey::turn::Changes;
+use sojourn_journey::turn::{Changes, InOrder};
 use sojourn_proto::stored::{self, cause::Cause};
 use sojourn_proto::v1;
 use std::sync::Arc;
@@ -275,5 +276,16 @@ impl AwakeCustomer {
             known.remember(Recent { hash, index: 0 });
         }
         Changes::update(&mut known.executions, &outcome.executions);
+        // Skipped executions are not in the outcome, so they still lack their event.
+        let (all, mut search) = (&mut known.executions, InOrder::default());
+        for part in &decision.parts {
+            if let Some(event) = part.unmatched()
+                && let Some(place) =
+                    search.position(all, |e| e.is_run(&part.journey, &part.instance, part.run))
+                && all[place].next == event.number
+            {
+                evolve(Arc::make_mut(&mut all[place]), event);
+            }
+        }
     }
 }

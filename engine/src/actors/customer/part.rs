@@ -11,7 +11,6 @@ use ractor::ActorStatus;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::decide::{Gate, Moment, PANICKED, skip};
 use sojourn_journey::event::{Event, EventKind};
-use sojourn_journey::evolve::evolve;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::plan::JourneyState;
 use sojourn_journey::receipt::Fate;
@@ -30,19 +29,16 @@ pub(super) struct PartContext<'a> {
 }
 
 impl AwakeCustomer {
-    /// Asks one execution's actor to decide its part.
+    /// Asks one execution's actor to decide its part, and returns the execution's new state. A skipped execution has none: it
+    /// is advanced in place once the decision is proposed.
     pub(super) async fn part(
         &mut self,
         context: PartContext<'_>,
         key: ExecutionKey,
+        pending: Option<Arc<Execution>>,
         start: Option<StartExecution>,
     ) -> Result<(DecisionPart, Option<Arc<Execution>>), Reply> {
         let instance = key.instance.as_deref();
-        let pending = self
-            .known
-            .as_ref()
-            .and_then(|k| k.execution(&key.journey, instance, key.run))
-            .cloned();
         let refused = |key: ExecutionKey, reason: String| {
             let run = if pending.is_some() { key.run } else { 0 };
             DecisionPart::bare(key.journey, key.instance, run, &Fate::Refused { reason })
@@ -92,7 +88,6 @@ impl AwakeCustomer {
         };
         let moment = Moment {
             gate,
-            level: self.context.level(),
             ..context.moment
         };
         let awake = self.executions.iter().position(|(other, _)| *other == key);
@@ -108,9 +103,7 @@ impl AwakeCustomer {
                 let (_, actor) = self.executions.swap_remove(place);
                 self.session.executions.release(actor);
             }
-            let mut after = Execution::clone(state);
-            evolve(&mut after, &event);
-            return Ok((DecisionPart::new(key, vec![event]), Some(Arc::new(after))));
+            return Ok((DecisionPart::new(key, vec![event]), None));
         }
         let customer = context.customer.clone();
         let place = match awake {

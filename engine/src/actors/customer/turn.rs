@@ -19,7 +19,7 @@ use sojourn_journey::notice::is_internal;
 use sojourn_journey::reason::WOKEN;
 use sojourn_journey::time::Time;
 use sojourn_journey::turn::{
-    self, Changes, Context, Fetched, Need, Outcome, Prepared, Record, Replay, Turn,
+    self, Changes, Context, Fetched, InOrder, Need, Outcome, Prepared, Record, Replay, Turn,
 };
 use sojourn_proto::stored::{self, cause::Cause};
 use sojourn_proto::v1;
@@ -172,15 +172,23 @@ impl AwakeCustomer {
         input: &Arc<Input>,
         workspace: &WorkspaceView,
     ) -> Result<(), Reply> {
+        let moment = Moment {
+            level: self.context.level(),
+            ..turn.changes.moment
+        };
+        let mut search = InOrder::default();
         while let Some(asked) = turn.next_question() {
+            let (key, all) = (asked.execution, self.unsettled());
+            let place = search.position(all, |e| e.is_run(&key.journey, &key.instance, key.run));
+            let pending = place.map(|place| all[place].clone());
             let context = PartContext {
                 input,
                 customer: turn.customer(),
                 workspace,
-                moment: turn.changes.moment,
+                moment,
                 touched: asked.touched,
             };
-            let (part, after) = self.part(context, asked.execution, asked.start).await?;
+            let (part, after) = self.part(context, key, pending, asked.start).await?;
             turn.answer(part, after);
         }
         Ok(())

@@ -250,6 +250,12 @@ fn change_customer<'a>(
     // If this replica has quarantined an execution, apply the events instead of taking the owner's
     // precomputed state, because a quarantined execution must not change.
     let outcome = outcome.filter(|_| to.quarantined.is_empty());
+    // If the owner has computed no new state, it applies the events like any other replica.
+    let outcome = outcome.filter(|outcome| {
+        !outcome.executions.is_empty()
+            || !Arc::ptr_eq(&outcome.customer, &to.customer)
+            || !decision.change.is_empty()
+    });
     #[cfg(debug_assertions)]
     let evolved = outcome.is_some().then(|| evolved(to, decision, index));
     match outcome {
@@ -277,7 +283,7 @@ fn change_customer<'a>(
         };
         let place = in_state.position(&to.executions, is_it);
         let before = place.map(|i| &to.executions[i]);
-        let is_unmatched = matches!(part.events.as_slice(), [only] if matches!(only.what, EventKind::Unmatched { .. }));
+        let is_unmatched = part.unmatched().is_some();
         if !is_unmatched {
             counters.count(&decision.workspace, before.map(|b| &**b), &part.events);
         }
@@ -303,9 +309,14 @@ fn change_customer<'a>(
         };
         let decided =
             outcome.and_then(|o| o.executions.get(in_outcome.position(&o.executions, is_it)?));
-        let after = match decided {
-            Some(after) => Ok(Some(after.clone())),
-            None => {
+        let after = match (decided, place.zip(part.unmatched())) {
+            (Some(after), _) => Ok(Some(after.clone())),
+            // This event cannot fail, so no copy of the earlier state is needed for a quarantine.
+            (None, Some((i, event))) => {
+                evolve(Arc::make_mut(&mut to.executions[i]), event);
+                Ok(Some(to.executions[i].clone()))
+            }
+            (None, None) => {
                 let before = before.cloned().or_else(|| left(decision));
                 let record = &mut to.customer;
                 catch_unwind(AssertUnwindSafe(|| evolve_part(record, before, part)))

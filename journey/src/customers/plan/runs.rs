@@ -6,12 +6,33 @@ use xxhash_rust::xxh3::xxh3_64;
 
 const HASHES: usize = 1_024;
 
+/// The runs of one journey. Most journeys have one, which needs no allocation.
+pub(super) enum Runs<'a> {
+    AtMostOne(Option<&'a Run>),
+    Several(Vec<&'a Run>),
+}
+
+impl<'a> Runs<'a> {
+    pub fn as_slice(&self) -> &[&'a Run] {
+        match self {
+            Runs::AtMostOne(run) => run.as_slice(),
+            Runs::Several(runs) => runs,
+        }
+    }
+
+    fn extend(&mut self, run: Option<&'a Run>) {
+        match self {
+            Runs::AtMostOne(first) => {
+                *self = Runs::Several(first.iter().copied().chain(run).collect())
+            }
+            Runs::Several(runs) => runs.extend(run),
+        }
+    }
+}
+
 /// The journeys to plan, with their runs: the customer's own in the record's order, and then the other `listening` ones.
-pub(super) fn by_journey<'a>(
-    runs: &'a [Run],
-    listening: &'a [String],
-) -> Vec<(&'a str, Vec<&'a Run>)> {
-    let mut groups: Vec<(&str, Vec<&Run>)> = Vec::with_capacity(runs.len() + listening.len());
+pub(super) fn by_journey<'a>(runs: &'a [Run], listening: &'a [String]) -> Vec<(&'a str, Runs<'a>)> {
+    let mut groups: Vec<(&str, Runs<'_>)> = Vec::with_capacity(runs.len() + listening.len());
     // Most journeys have one run, so most searches can be ruled out by the name's hash.
     let mut seen = [false; HASHES];
     let mut add = |journey: &'a str, run: Option<&'a Run>| {
@@ -21,7 +42,7 @@ pub(super) fn by_journey<'a>(
         {
             known.extend(run);
         } else {
-            groups.push((journey, run.map_or_else(Vec::new, |run| vec![run])));
+            groups.push((journey, Runs::AtMostOne(run)));
         }
     };
     for run in runs {

@@ -4,7 +4,7 @@ use super::ExecutionKey;
 use crate::activity::Activity;
 use crate::customer::{Customer, CustomerChange};
 use crate::decide::Moment;
-use crate::event::Event;
+use crate::event::{Event, EventKind};
 use crate::execution::Execution;
 use crate::identifier::Origin;
 use crate::linking::Conflict;
@@ -47,7 +47,7 @@ pub struct Changes {
     pub change: CustomerChange,
     /// The effect on each execution concerned.
     pub parts: Vec<DecisionPart>,
-    /// The new states of the executions in `parts`.
+    /// The new states of the executions in `parts`, except those that the caller has [skipped](crate::decide::skip).
     pub executions: Vec<Arc<Execution>>,
     /// Whether the signal's time was in the future, and was taken to be now.
     pub time_ahead: bool,
@@ -165,6 +165,14 @@ impl DecisionPart {
     /// The fate of the input in this execution.
     pub fn fate(&self) -> Fate {
         self.fate.clone().unwrap_or_else(|| fate(&self.events))
+    }
+
+    /// The part's only event, if that is `Unmatched`. It changes nothing but the execution's next event number.
+    pub fn unmatched(&self) -> Option<&Event> {
+        match self.events.as_slice() {
+            [only] if matches!(only.what, EventKind::Unmatched { .. }) => Some(only),
+            _ => None,
+        }
     }
 
     /// The reason why the input never reached the execution, if it was refused.
