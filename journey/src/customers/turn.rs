@@ -45,7 +45,7 @@ pub enum Prepared {
 /// A turn that is collecting the answers of its executions.
 pub struct Turn {
     /// The changes so far.
-    pub changes: Changes,
+    pub changes: Box<Changes>,
     purpose: Purpose,
     planned: IntoIter<PlanPart>,
     touched: IntoIter<ExecutionKey>,
@@ -244,7 +244,7 @@ fn enrol(
 }
 
 impl Turn {
-    fn new(purpose: Purpose, mut changes: Changes, planned: Vec<PlanPart>) -> Turn {
+    fn new(purpose: Purpose, mut changes: Box<Changes>, planned: Vec<PlanPart>) -> Turn {
         changes.parts.reserve_exact(planned.len());
         Turn {
             changes,

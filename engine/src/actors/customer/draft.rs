@@ -26,10 +26,6 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 
 /// The successful result of a request.
-#[expect(
-    clippy::large_enum_variant,
-    reason = "the large variant is the common one"
-)]
 pub(super) enum Response {
     /// The reply will be this decision's receipt.
     Decision(Draft),
@@ -52,7 +48,7 @@ impl From<Answer> for Response {
 /// A decision that has no ID yet.
 pub(super) struct Draft {
     pub cause: Cause,
-    pub changes: Changes,
+    pub changes: Box<Changes>,
     /// A hash of the input's content.
     pub content: u64,
     /// The position of the catalog that the decision was made with.
@@ -159,7 +155,7 @@ impl AwakeCustomer {
         let mut decision = Decision {
             id,
             previous,
-            workspace: self.me.workspace.to_string(),
+            workspace: String::from(&*self.me.workspace),
             customer: self.me.key.clone(),
             hash: self.me.hash,
             at: changes.moment.at,

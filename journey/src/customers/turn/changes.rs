@@ -15,13 +15,9 @@ use std::sync::Arc;
 
 /// How a turn ends. Only `Changed` is recorded.
 #[derive(Debug)]
-#[expect(
-    clippy::large_enum_variant,
-    reason = "the large variant is the common one"
-)]
 pub enum Outcome {
     /// The caller must commit these changes.
-    Changed(Changes),
+    Changed(Box<Changes>),
     /// There was nothing to do, as for a stale timer.
     Unchanged,
     /// Nothing has a use for this signal of an unknown customer. These are the notes for its receipt.
@@ -58,8 +54,9 @@ pub struct Changes {
 }
 
 impl Changes {
-    pub fn new(customer: Arc<Customer>, moment: Moment) -> Changes {
-        Changes {
+    /// Starts with no changes. The value is boxed because it is large, and passes through every step of a turn.
+    pub fn new(customer: Arc<Customer>, moment: Moment) -> Box<Changes> {
+        Box::new(Changes {
             moment,
             customer,
             change: CustomerChange::default(),
@@ -68,7 +65,7 @@ impl Changes {
             time_ahead: false,
             notes: Vec::new(),
             engagement: None,
-        }
+        })
     }
 
     /// Adds to the customer's activity.

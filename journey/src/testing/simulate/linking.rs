@@ -257,7 +257,7 @@ impl Simulation<'_> {
             changes.add_events(state, events);
         }
         let input = signal.map_or(Input::Customer, Input::Signal);
-        self.commit(changes, &input, None);
+        self.commit(*changes, &input, None);
         self.settle(into);
         self.release_queues(into);
     }

@@ -76,7 +76,7 @@ impl Simulation<'_> {
                     parts.extend(changes.parts.iter().map(|p| PartOutcome::of(p, &touched)));
                     self.keep_signal(key, signal, changes.moment.occurred, &parts);
                 }
-                self.commit(changes, &input.for_execution(), input.signal());
+                self.commit(*changes, &input.for_execution(), input.signal());
             }
             Outcome::Refused(why) | Outcome::NotFound(why) => return Err(Refusal::new(why)),
             Outcome::Skipped(why) => return Err(Refusal::new(why)),
