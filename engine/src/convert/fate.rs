@@ -3,28 +3,19 @@
 use sojourn_journey::receipt::Fate;
 use sojourn_proto::v1;
 
-pub fn fate_to(fate: &Fate) -> v1::Fate {
+pub fn fate_to(fate: Fate) -> v1::Fate {
     use v1::fate as w;
     let fate = match fate {
-        Fate::Moved { from, to, via } => w::Fate::Moved(w::Moved {
-            from: from.clone(),
-            to: to.clone(),
-            via: via.clone(),
-        }),
+        Fate::Moved { from, to, via } => w::Fate::Moved(w::Moved { from, to, via }),
         Fate::Recorded => w::Fate::Recorded(w::Recorded {}),
-        Fate::Started { stage, via } => w::Fate::Started(w::Started {
-            stage: stage.clone(),
-            via: via.clone(),
-        }),
+        Fate::Started { stage, via } => w::Fate::Started(w::Started { stage, via }),
         Fate::Exited { stage, outcome } => w::Fate::Exited(w::Exited {
-            stage: stage.clone(),
-            outcome: outcome.clone().unwrap_or_default(),
+            stage,
+            outcome: outcome.unwrap_or_default(),
         }),
         Fate::Unmatched => w::Fate::Unmatched(w::Unmatched {}),
         Fate::Ended => w::Fate::Ended(w::Ended {}),
-        Fate::Refused { reason } => w::Fate::Refused(w::Refused {
-            reason: reason.clone(),
-        }),
+        Fate::Refused { reason } => w::Fate::Refused(w::Refused { reason }),
         Fate::Held => w::Fate::Held(w::Held {}),
     };
     v1::Fate { fate: Some(fate) }

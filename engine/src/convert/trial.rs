@@ -86,7 +86,7 @@ fn part_to(workspace: &str, customer: Option<&Identifier>, part: &PartOutcome) -
         journey: part.journey.clone(),
         instance: part.instance.clone().unwrap_or_default(),
         run: part.run,
-        fate: Some(fate_to(&part.fate)),
+        fate: Some(fate_to(part.fate.clone())),
     }
 }
 
@@ -133,7 +133,7 @@ fn entry_to(workspace: &str, entry: &TrialDecision) -> v1::TimelineEntry {
                 execution: key.id(workspace).to_string(),
                 journey: key.journey.clone(),
                 events: events.iter().map(event_to).collect(),
-                fate: Some(fate_to(&fate(events))),
+                fate: Some(fate_to(fate(events))),
             })
             .collect(),
     }

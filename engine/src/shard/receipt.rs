@@ -6,7 +6,6 @@ use crate::convert::event::fate_to;
 use crate::convert::value::identifier_to;
 use crate::request::Input;
 use bytes::Bytes;
-use sojourn_journey::identifier::ExecutionIdFormat;
 use sojourn_proto::{stored, v1};
 
 /// The note on a duplicate whose content differs from the original's.
@@ -20,7 +19,6 @@ pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
         stored::cause::Cause::Command(c) => (c.id.clone(), String::new()),
         _ => (String::new(), String::new()),
     };
-    let ids = ExecutionIdFormat::new(decision.hash);
     v1::Receipt {
         signal_id,
         source,
@@ -37,11 +35,7 @@ pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
         duplicate: false,
         content_differs: false,
         time_ahead: decision.time_ahead,
-        parts: decision
-            .parts
-            .iter()
-            .map(|p| part(decision, p, &ids))
-            .collect(),
+        parts: decision.parts.iter().map(|p| part(decision, p)).collect(),
         notes: decision.notes.clone(),
     }
 }
@@ -74,18 +68,18 @@ fn is_signal(decision: &Decision) -> bool {
     matches!(decision.cause, stored::cause::Cause::Signal(_))
 }
 
-fn part(decision: &Decision, part: &DecisionPart, ids: &ExecutionIdFormat) -> v1::ReceiptPart {
+fn part(decision: &Decision, part: &DecisionPart) -> v1::ReceiptPart {
     let execution = if part.run == 0 {
         String::new()
     } else {
-        ids.text(decision.execution_id(part)).as_str().to_owned()
+        decision.execution_id(part).text().as_str().to_owned()
     };
     v1::ReceiptPart {
         execution,
         journey: part.journey.clone(),
         instance: part.instance.clone().unwrap_or_default(),
         run: part.origin.as_ref().map_or(part.run, |origin| origin.run),
-        fate: Some(fate_to(&part.fate())),
+        fate: Some(fate_to(part.fate())),
     }
 }
 

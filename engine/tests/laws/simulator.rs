@@ -239,7 +239,7 @@ fn perform(
                     p.journey,
                     p.instance.unwrap_or_default(),
                     p.run > 0,
-                    Some(fate_to(&p.fate)),
+                    Some(fate_to(p.fate.clone())),
                 )
             });
             let real = receipt

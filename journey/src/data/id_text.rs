@@ -17,15 +17,24 @@ impl Default for IdText {
 }
 
 impl IdText {
-    /// Appends a number in lower-case hexadecimal, padded with zeros to `width` digits.
+    /// Appends a number in lower-case hexadecimal, padded with zeros to `width` digits, which is at most 16.
+    #[inline]
     pub fn hex(&mut self, number: u64, width: usize) -> &mut IdText {
-        let digits = (number | 1).ilog2() as usize / 4 + 1;
-        self.digits::<16>(number, digits.max(width))
+        let count = width.max((number | 1).ilog2() as usize / 4 + 1);
+        // Writing all 16 places is quickest. The unused ones lie beyond the end of the text.
+        let digits = hex_digits(number << (64 - 4 * count));
+        self.bytes[self.len..self.len + 16].copy_from_slice(&digits);
+        self.len += count;
+        self
     }
 
     /// Appends a decimal number.
+    #[inline]
     pub fn decimal(&mut self, number: u64) -> &mut IdText {
-        self.digits::<10>(number, number.max(1).ilog10() as usize + 1)
+        if number >= 10 {
+            self.decimal(number / 10);
+        }
+        self.separator(b'0' + (number % 10) as u8)
     }
 
     /// Appends an ASCII character.
@@ -39,17 +48,21 @@ impl IdText {
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(&self.bytes[..self.len]).unwrap_or_default()
     }
+}
 
-    fn digits<const BASE: u64>(&mut self, mut number: u64, count: usize) -> &mut IdText {
-        let mut place = self.len + count;
-        while place > self.len {
-            place -= 1;
-            self.bytes[place] = b"0123456789abcdef"[(number % BASE) as usize];
-            number /= BASE;
-        }
-        self.len += count;
-        self
-    }
+/// Computes all of a number's hexadecimal digits at once, one in each byte of a `u128`.
+#[inline]
+fn hex_digits(number: u64) -> [u8; 16] {
+    const ONES: u128 = u128::from_be_bytes([1; 16]);
+    // Move the halves apart until every four bits have their own byte.
+    let mut digits = u128::from(number);
+    digits = (digits | digits << 32) & 0x00000000_ffffffff_00000000_ffffffff;
+    digits = (digits | digits << 16) & 0x0000ffff_0000ffff_0000ffff_0000ffff;
+    digits = (digits | digits << 8) & 0x00ff00ff_00ff00ff_00ff00ff_00ff00ff;
+    digits = (digits | digits << 4) & 0x0f0f0f0f_0f0f0f0f_0f0f0f0f_0f0f0f0f;
+    // Adding 6 sets the fifth bit of the digits that are written as letters.
+    let letters = ((digits + 6 * ONES) >> 4) & ONES;
+    (digits + u128::from(b'0') * ONES + u128::from(b'a' - b'9' - 1) * letters).to_be_bytes()
 }
 
 #[cfg(test)]
@@ -59,7 +72,10 @@ mod tests {
     #[test]
     fn numbers_are_written_as_format_writes_them() {
         let powers = (0..64).map(|n| 1 << n).chain((0..20).map(|n| 10u64.pow(n)));
-        for n in powers.flat_map(|n| [n - 1, n]).chain([u64::MAX]) {
+        for n in powers
+            .flat_map(|n| [n - 1, n])
+            .chain([u64::MAX, 0x0123_4567_89ab_cdef])
+        {
             let mut text = IdText::default();
             text.hex(n, 1).separator(b'.').hex(n, 16).separator(b'-');
             assert_eq!(text.decimal(n).as_str(), format!("{n:x}.{n:016x}-{n}"));

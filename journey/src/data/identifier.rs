@@ -134,7 +134,12 @@ pub struct ExecutionId {
 impl ExecutionId {
     /// The ID as text, without the cost of a formatter.
     pub fn text(&self) -> IdText {
-        ExecutionIdFormat::new(self.customer).text(*self)
+        let mut text = IdText::default();
+        text.hex(self.customer, 16).separator(b'-');
+        text.hex(self.slot, 16)
+            .separator(b'-')
+            .decimal(self.run.into());
+        text
     }
 
     /// The id of one run of one customer.
@@ -150,32 +155,6 @@ impl ExecutionId {
             slot: slot_hash(journey, instance),
             run,
         }
-    }
-}
-
-/// Formats execution IDs, reusing the start that one customer's IDs share.
-pub struct ExecutionIdFormat {
-    customer: u64,
-    start: IdText,
-}
-
-impl ExecutionIdFormat {
-    /// A format for the customer with this hash.
-    pub fn new(customer: u64) -> ExecutionIdFormat {
-        let mut start = IdText::default();
-        start.hex(customer, 16).separator(b'-');
-        ExecutionIdFormat { customer, start }
-    }
-
-    /// The text of an ID. An adopted execution's ID has another customer's hash.
-    pub fn text(&self, id: ExecutionId) -> IdText {
-        let mut text = if id.customer == self.customer {
-            self.start
-        } else {
-            ExecutionIdFormat::new(id.customer).start
-        };
-        text.hex(id.slot, 16).separator(b'-').decimal(id.run.into());
-        text
     }
 }
 

@@ -44,7 +44,10 @@ fn write_receipt(out: &mut Writer, receipt: &Receipt) {
     out.bytes(1, signal_id.as_bytes());
     out.bytes(2, source.as_bytes());
     if let Some(customer) = customer {
-        out.message(3, customer);
+        out.nested(3, |out| {
+            out.bytes(1, customer.name.as_bytes());
+            out.bytes(2, customer.value.as_bytes());
+        });
     }
     out.bytes(4, decision.as_bytes());
     if let Some(position) = position {
@@ -102,7 +105,10 @@ mod tests {
             item_result::Result::Receipt(Receipt {
                 source: "x".repeat(size),
                 signal_id: "s".into(),
-                customer: Some(Identifier::default()),
+                customer: Some(Identifier {
+                    name: "id".into(),
+                    value: "a".repeat(size % 2),
+                }),
                 decision: "d".into(),
                 position: Some(Position { shard: 1, index: 2 }),
                 at: 9,

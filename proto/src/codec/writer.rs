@@ -12,6 +12,7 @@ impl Writer {
     }
 
     /// Writes an integer or a boolean, unless it is 0.
+    #[inline]
     pub fn varint(&mut self, field: u32, value: u64) {
         if value != 0 {
             self.present_varint(field, value);
@@ -19,12 +20,14 @@ impl Writer {
     }
 
     /// Writes the integer of an optional field, even if it is 0.
+    #[inline]
     pub fn present_varint(&mut self, field: u32, value: u64) {
         self.key(field, WireType::Varint);
         self.push_varint(value);
     }
 
     /// Writes a `fixed64`, unless it is 0.
+    #[inline]
     pub fn fixed(&mut self, field: u32, value: u64) {
         if value != 0 {
             self.key(field, WireType::SixtyFourBit);
@@ -33,6 +36,7 @@ impl Writer {
     }
 
     /// Writes bytes or a string, unless they are empty.
+    #[inline]
     pub fn bytes(&mut self, field: u32, value: &[u8]) {
         if !value.is_empty() {
             self.present_bytes(field, value);
@@ -40,6 +44,7 @@ impl Writer {
     }
 
     /// Writes the bytes or string of an optional or repeated field, even if they are empty.
+    #[inline]
     pub fn present_bytes(&mut self, field: u32, value: &[u8]) {
         self.key(field, WireType::LengthDelimited);
         self.push_varint(value.len() as u64);
@@ -52,6 +57,7 @@ impl Writer {
     }
 
     /// Writes a message whose fields `write` adds.
+    #[inline]
     pub fn nested(&mut self, field: u32, write: impl FnOnce(&mut Writer)) {
         self.key(field, WireType::LengthDelimited);
         // Most lengths fit in one byte.
@@ -71,23 +77,22 @@ impl Writer {
     }
 
     /// Fills in the length of everything from `start` on, for which one byte was left before it.
+    #[inline]
     fn set_length(&mut self, start: usize) {
-        let end = self.0.len();
-        let length = end - start;
-        if length < 0x80 {
-            self.0[start - 1] = length as u8;
-            return;
+        let (mut place, mut length) = (start - 1, self.0.len() - start);
+        while length >= 0x80 {
+            self.0.insert(place, length as u8 | 0x80);
+            (place, length) = (place + 1, length >> 7);
         }
-        self.0[start - 1] = length as u8 | 0x80;
-        self.push_varint(length as u64 >> 7);
-        let extra = self.0.len() - end;
-        self.0[start..].rotate_right(extra);
+        self.0[place] = length as u8;
     }
 
+    #[inline]
     fn key(&mut self, field: u32, wire_type: WireType) {
         self.push_varint(u64::from(field) << 3 | wire_type as u64);
     }
 
+    #[inline]
     fn push_varint(&mut self, mut value: u64) {
         while value >= 0x80 {
             self.0.push(value as u8 | 0x80);

@@ -7,14 +7,17 @@ use crate::convert::event::{event_to_stored, fate_to};
 use crate::convert::linking::origin_to;
 use crate::convert::state::change_to;
 use crate::convert::tally::engagement_to;
+use crate::shard::customer::DecisionId;
 use crate::wire::Writer;
 use bytes::Bytes;
 use sojourn_journey::event::EventKind;
 use sojourn_journey::time::Time;
-use sojourn_proto::stored::{self, cause::Cause};
+use sojourn_proto::stored::cause::Cause;
 
-/// Most decisions fit in this many bytes, apart from a signal's data and a returning customer.
-const USUAL_BYTES: usize = 384;
+/// Most decisions fit in this many bytes, apart from their parts, a signal's data and a returning customer.
+const USUAL_BYTES: usize = 336;
+/// Most parts fit in this many bytes.
+const PART_BYTES: usize = 48;
 
 impl Decision {
     pub fn encode(&self) -> Bytes {
@@ -44,10 +47,11 @@ impl Decision {
             Cause::Signal(signal) => signal.data.len() + 2 * signal.attributes.len(),
             _ => 0,
         };
-        let mut out = Writer::with_capacity(USUAL_BYTES + data + returned.len());
-        out.message(1, &stored::DecisionId::from(*id));
+        let mut out =
+            Writer::with_capacity(USUAL_BYTES + PART_BYTES * parts.len() + data + returned.len());
+        out.nested(1, |out| write_id(out, id));
         if let Some(previous) = previous {
-            out.message(2, &stored::DecisionId::from(*previous));
+            out.nested(2, |out| write_id(out, previous));
         }
         out.bytes(3, workspace.as_bytes());
         out.nested(4, |out| {
@@ -81,6 +85,13 @@ impl Decision {
     }
 }
 
+fn write_id(out: &mut Writer, id: &DecisionId) {
+    out.varint(1, id.term);
+    out.varint(2, id.node);
+    out.varint(3, id.epoch);
+    out.varint(4, id.counter);
+}
+
 fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
     let DecisionPart {
         journey,
@@ -107,7 +118,7 @@ fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
         }
     }
     if let Some(fate) = fate {
-        out.message(6, &fate_to(fate));
+        out.message(6, &fate_to(fate.clone()));
     }
     if let Some(first) = events.first().filter(|first| first.at != decided_at) {
         out.present_varint(7, first.at.0.cast_unsigned());
@@ -146,7 +157,7 @@ fn write_counted(out: &mut Writer, counted: &Counted) {
 mod tests {
     use super::*;
     use prost::Message;
-    use sojourn_proto::v1;
+    use sojourn_proto::{stored, v1};
 
     /// A decision with every field set, whose signal has `size` bytes of data.
     fn full(size: usize) -> stored::Decision {
@@ -182,7 +193,7 @@ mod tests {
             run: 2,
             first: 300,
             events: vec![event, unmatched],
-            fate: Some(fate_to(&sojourn_journey::receipt::Fate::Ended)),
+            fate: Some(fate_to(sojourn_journey::receipt::Fate::Ended)),
             at: Some(0),
             origin: Some(stored::Origin {
                 key: Some(customer.clone()),

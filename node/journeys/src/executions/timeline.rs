@@ -304,7 +304,7 @@ pub fn entry(
             },
             journey: p.journey.clone(),
             events: p.events.iter().map(event_to).collect(),
-            fate: Some(fate_to(&p.fate())),
+            fate: Some(fate_to(p.fate())),
         })
         .collect();
     v1::TimelineEntry {
