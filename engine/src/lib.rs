@@ -21,7 +21,7 @@ pub mod erasure;
 pub mod event_stream;
 pub mod expiry;
 pub mod export;
-mod hashing;
+pub mod hashing;
 pub mod history;
 pub mod level;
 pub mod limits;

@@ -265,10 +265,21 @@ impl<D: Distribution> Tally<D> {
 
     /// Counts one execution's events in a decision. `before` is its previous state, or `None` if they start it.
     pub fn count(&mut self, workspace: &str, before: Option<&Execution>, events: &[Event]) {
+        self.count_on_replica(workspace, before, events, false);
+    }
+
+    /// Like [`Tally::count`]. If `is_agreed`, also marks the moves as counted by every replica.
+    pub fn count_on_replica(
+        &mut self,
+        workspace: &str,
+        before: Option<&Execution>,
+        events: &[Event],
+        is_agreed: bool,
+    ) {
         self.count_splits(workspace, before, events);
         let mut standing = before.map(Standing::of);
         for event in events {
-            self.count_one(workspace, standing, event);
+            self.count_one(workspace, standing, event, is_agreed);
             standing = Standing::after(standing, event);
         }
     }
@@ -282,7 +293,13 @@ impl<D: Distribution> Tally<D> {
         }
     }
 
-    fn count_one(&mut self, workspace: &str, before: Option<Standing<'_>>, event: &Event) {
+    fn count_one(
+        &mut self,
+        workspace: &str,
+        before: Option<Standing<'_>>,
+        event: &Event,
+        is_agreed: bool,
+    ) {
         match (&event.what, before) {
             (
                 EventKind::Started {
@@ -309,6 +326,12 @@ impl<D: Distribution> Tally<D> {
                 counters.stage(to).enter();
                 let flow = (from.clone(), to.clone());
                 increment(&mut counters.flows, &flow);
+                if is_agreed {
+                    increment(
+                        counters.agreed_ways.entry(flow.clone()).or_default(),
+                        cause.place(),
+                    );
+                }
                 increment(counters.ways.entry(flow).or_default(), cause.place());
                 if matches!(cause, Cause::Override(_)) {
                     counters.overrides += 1;

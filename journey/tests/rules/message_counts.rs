@@ -96,13 +96,10 @@ fn replicas_that_started_counting_at_different_times_end_up_with_the_same_counts
         each_event(&world, |before, events| {
             let moves = tally.total("w", "j", 0).moves();
             if moves < applied {
-                tally.count("w", before, events);
+                tally.count_on_replica("w", before, events, moves >= 6);
             }
             if moves < upgraded {
                 tally.0.values_mut().for_each(|counts| counts.ways.clear());
-            }
-            if (6..applied).contains(&moves) {
-                tally.count_agreed("w", before, events);
             }
         });
         tally

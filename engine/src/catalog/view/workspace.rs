@@ -1,6 +1,7 @@
 //! One workspace's part of a view, which answers the planner's questions about its journeys.
 
 use super::journeys::JourneyView;
+use crate::hashing::HashSet;
 use crate::quota::Allowance;
 use sojourn_journey::activity::Watchers;
 use sojourn_journey::audience::Audiences;
@@ -13,7 +14,7 @@ use sojourn_journey::signal::Identifier;
 use sojourn_journey::waiting::Pause;
 use sojourn_paths::Definition;
 use sojourn_proto::{stored, v1};
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 #[derive(Debug, Default)]

@@ -285,11 +285,15 @@ fn change_customer<'a>(
         let before = place.map(|i| &to.executions[i]);
         let is_unmatched = part.unmatched().is_some();
         if !is_unmatched {
-            counters.count(&decision.workspace, before.map(|b| &**b), &part.events);
+            counters.count_on_replica(
+                &decision.workspace,
+                before.map(|b| &**b),
+                &part.events,
+                counted.is_some(),
+            );
         }
         if !is_unmatched && let Some(counted) = counted {
             let before = before.map(|b| &**b);
-            counters.count_agreed(&decision.workspace, before, &part.events);
             // `hourly` doubles as the flag for feature level 9, from which retries after a merge
             // are counted too.
             counters.count_messages(

@@ -4,28 +4,9 @@
 //! Moves decided at feature level 8 are therefore also counted separately, as *agreed*. For the moves before them, all
 //! replicas adopt the counts of one owner, once.
 
-use super::{Distribution, JourneyTally, Standing, Tally, increment};
-use crate::event::{Event, EventKind};
-use crate::execution::Execution;
+use super::{Distribution, JourneyTally, Tally};
 
 impl<D: Distribution> Tally<D> {
-    /// Marks the moves among these events, which [`Tally::count`] counts, as counted by every replica.
-    pub fn count_agreed(&mut self, workspace: &str, before: Option<&Execution>, events: &[Event]) {
-        let mut standing = before.map(Standing::of);
-        for event in events {
-            standing = Standing::after(standing, event);
-            if let EventKind::Moved {
-                from, to, cause, ..
-            } = &event.what
-                && let Some(standing) = standing
-            {
-                let journey = self.of(workspace, standing.journey, standing.version);
-                let ways = journey.agreed_ways.entry((from.clone(), to.clone()));
-                increment(ways.or_default(), cause.place());
-            }
-        }
-    }
-
     /// The counts of one version on which replicas may still differ, to be passed to [`Tally::settle`] on all of them.
     pub fn next_unsettled(&self) -> Option<Tally<D>> {
         let (key, counts) = self.0.iter().find(|(_, counts)| {

@@ -8,9 +8,11 @@ pub(crate) use register::register;
 
 use crate::limits;
 use parking_lot::Mutex;
+use sojourn_engine::hashing::HashMap;
 use sojourn_engine::request::{Input, Reply, Responder};
 use sojourn_journey::contact::consent::SUBSCRIBED_SIGNAL;
 use sojourn_node_runtime::access::signals::SourceCheck;
+use sojourn_node_runtime::context::ApiContext;
 use sojourn_node_runtime::errors::{self, item_of, status_of};
 use sojourn_node_runtime::forward::context::CallContext;
 use sojourn_node_runtime::router::peer;
@@ -21,10 +23,9 @@ use sojourn_node_runtime::signals::{
 use sojourn_node_runtime::workspaces::admit;
 use sojourn_proto::rpc::{Rpc, signals};
 use sojourn_proto::v1;
-use std::collections::HashMap;
 use std::pin::Pin;
 use std::sync::Arc;
-use tokio::sync::mpsc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::time::Instant;
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Code, Status, Streaming};
@@ -32,6 +33,20 @@ use tonic::{Code, Status, Streaming};
 service!(SignalsService);
 
 type AckStream = Pin<Box<dyn Stream<Item = Result<v1::StreamResponse, Status>> + Send>>;
+
+/// Waits for room in a stream's window. Returns `None` if the stream or the node closes first.
+async fn take_room(
+    api: &ApiContext,
+    window: &Arc<Semaphore>,
+    size: u32,
+) -> Option<OwnedSemaphorePermit> {
+    // There is nearly always room, and preparing to wait costs more than taking it.
+    if let Ok(room) = window.clone().try_acquire_many_owned(size) {
+        return Some(room);
+    }
+    let room = window.clone().acquire_many_owned(size);
+    api.closing.run_until_cancelled(room).await?.ok()
+}
 
 impl SignalsService {
     pub(crate) async fn send(
@@ -100,10 +115,10 @@ impl SignalsService {
         } else {
             (limits::STREAM_WINDOW, limits::STREAM_BYTES)
         };
-        let window = Arc::new(tokio::sync::Semaphore::new(places));
-        let bytes = Arc::new(tokio::sync::Semaphore::new(most_bytes));
+        let window = Arc::new(Semaphore::new(places));
+        let bytes = Arc::new(Semaphore::new(most_bytes));
         // When each unanswered signal of a client arrived. The window bounds its size.
-        let arrivals = Arc::new(Mutex::new(HashMap::<u64, Instant>::new()));
+        let arrivals = Arc::new(Mutex::new(HashMap::<u64, Instant>::default()));
         let reader_arrivals = arrivals.clone();
         let (reader_window, reader_acks) = (window.clone(), acks_tx.clone());
         tokio::spawn(async move {
@@ -112,6 +127,8 @@ impl SignalsService {
             // Refused consent will be sent again, and would lift an opt-out that had overtaken it.
             let mut refused_consent = false;
             while let Some(Some(next)) = closing.run_until_cancelled(incoming.next()).await {
+                // Nothing else yields while signals are buffered and the window has room.
+                tokio::task::coop::consume_budget().await;
                 let mut request = match next {
                     Ok(request) => request,
                     Err(status) => {
@@ -121,23 +138,14 @@ impl SignalsService {
                     }
                 };
                 // Apply backpressure once the client's window is full.
-                let place = closing.run_until_cancelled(reader_window.acquire()).await;
-                let Some(Ok(place)) = place else {
+                let Some(place) = take_room(&api, &reader_window, 1).await else {
                     return;
                 };
                 place.forget();
                 // A signal larger than the window waits until the window is empty.
                 let room = request.signal.len().min(most_bytes) as u32;
-                // There is nearly always room, and preparing to wait costs more than taking it.
-                let room = match bytes.clone().try_acquire_many_owned(room) {
-                    Ok(room) => room,
-                    Err(_) => {
-                        let room = bytes.clone().acquire_many_owned(room);
-                        let Some(Ok(room)) = closing.run_until_cancelled(room).await else {
-                            return;
-                        };
-                        room
-                    }
+                let Some(room) = take_room(&api, &bytes, room).await else {
+                    return;
                 };
                 if request.workspace.is_empty() {
                     request.workspace.clone_from(&own_workspace);
