@@ -7,5 +7,6 @@ mod customer;
 pub mod decision_loop;
 pub mod execution;
 pub mod node;
+mod reloads;
 pub mod session;
 pub mod shard;

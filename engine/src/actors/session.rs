@@ -1,6 +1,7 @@
 //! State that a shard's customers share during one leadership.
 
 use super::execution::ExecutionActors;
+use super::reloads::Reloads;
 use crate::clock::trust::NEGLIGIBLE;
 use crate::shard::confirm::Confirm;
 use crate::shard::context::ShardContext;
@@ -29,6 +30,7 @@ pub struct Session {
     pub repair_wanted: Notify,
     /// Notified regularly while the shard's decision time is ahead of the node's clock.
     pub found_ahead: Notify,
+    pub(super) reloads: Reloads,
     counter: AtomicU64,
     clock: AtomicI64,
 }
@@ -58,6 +60,7 @@ impl Session {
             confirm,
             context,
             executions: ExecutionActors::new(supervisor),
+            reloads: Reloads::default(),
             counter: AtomicU64::new(0),
             clock: AtomicI64::new(start),
             repair_wanted: Notify::new(),

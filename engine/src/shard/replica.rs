@@ -7,6 +7,7 @@ pub mod buckets;
 pub mod checkpoint;
 pub mod customer;
 pub mod machine;
+mod opened;
 pub mod retention;
 pub mod send_log;
 pub mod state;

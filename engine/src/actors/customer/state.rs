@@ -9,7 +9,7 @@ use crate::history::{command_hash, id_hash};
 use crate::linking::Step;
 use crate::request::{CustomerKey, Input, Reply, Request};
 use crate::shard::context::ShardContext;
-use crate::shard::customer::{Bucket, CustomerState, DecisionId, unpack};
+use crate::shard::customer::{Bucket, CustomerState, DecisionId};
 use crate::shard::read::{self, ReadError};
 use crate::shard::state::Lookup;
 use crate::shard::{receipt, retention};
@@ -50,8 +50,16 @@ impl AwakeCustomer {
             Unread::Until(before) => self.await_decision(Some(before)).await,
             Unread::Left(_) | Unread::Evicted => {}
         }
-        let (bucket, returning) = Box::pin(self.read(read::bucket)).await?;
+        let reload = Box::pin(self.session.reloads.read(&self.context, self.me.hash));
+        let (bucket, returning) = reload.await.map_err(Reply::Internal)?;
         self.start_from(&bucket);
+        if let Some(packed) = &returning {
+            self.context
+                .state
+                .lock()
+                .opened
+                .keep(self.me.hash, Arc::from(&packed[..]), bucket);
+        }
         self.rows = Default::default();
         (self.returning, self.recalled, self.unread) = (returning, None, Unread::No);
         Ok(())
@@ -120,10 +128,10 @@ impl AwakeCustomer {
 
     /// The committed records of the customer's hash. Unlike the pending record, they have traces.
     pub(super) fn committed(&self) -> Result<Arc<Bucket>, Unreadable> {
-        let look = self.context.state.lock().look(self.me.hash)?;
-        Ok(match (look, &self.returning) {
+        let mut state = self.context.state.lock();
+        Ok(match (state.open(self.me.hash)?, &self.returning) {
             (Lookup::Here(bucket), _) => bucket,
-            (Lookup::Evicted { .. }, Some(packed)) => Arc::new(unpack(packed)?),
+            (Lookup::Evicted { .. }, Some(packed)) => state.opened.unpack(self.me.hash, packed)?,
             // The pending state is out of date, so the next decision will be ignored and made again.
             (Lookup::Evicted { .. } | Lookup::Nobody, _) => Arc::default(),
         })

@@ -13,7 +13,7 @@ use crate::history::Record;
 use crate::history::stream_index::workspace_hash;
 use crate::linking;
 use crate::shard::census::findings;
-use crate::shard::customer::{CustomerState, Quarantine, Recent, Slot, idle_since, unpack};
+use crate::shard::customer::{CustomerState, Quarantine, Recent, Slot, idle_since};
 use crate::shard::decision::{Decision, DecisionPart, Outcome};
 use crate::shard::state::{ShardState, Verdict};
 use bytes::Bytes;
@@ -44,6 +44,7 @@ pub fn apply(
 ) -> Result<Verdict, Unreadable> {
     if let Some(step) = decision.erasure() {
         state.journals.record_everywhere(decision.hash);
+        state.opened.forget(decision.hash);
         return tombstone::apply(state, (index, sub), decision, step, bytes);
     }
     state.journals.record(&decision.workspace, decision.hash);
@@ -51,7 +52,10 @@ pub fn apply(
     if was_evicted {
         // The owner could decode these bytes, so a failure means that its format is newer. Stop the
         // replica, because skipping the decision would make it diverge.
-        let returned = decision.returned.as_ref().map(|b| unpack(b)).transpose()?;
+        let returned = match &decision.returned {
+            Some(packed) => Some(state.opened.take(decision.hash, packed)?),
+            None => None,
+        };
         if !returned.is_some_and(|bucket| state.come_back(decision.hash, bucket, index)) {
             state.ignored += 1;
             return Ok(Verdict::Ignored);

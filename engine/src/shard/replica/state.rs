@@ -1,15 +1,17 @@
 //! A shard's replicated in-memory state. Only [`crate::shard::apply`] changes it. A single lock guards it and is held for
 //! microseconds.
 
+pub use super::opened::Opened;
+
 use crate::batch::list::Lists;
 use crate::convert::Unreadable;
-use crate::hashing::{HashMap, HashSet};
+use crate::hashing::HashSet;
 use crate::history::Waiting;
 use crate::shard::audiences::{AudienceState, DueRecords};
 use crate::shard::awake::AwakeBuckets;
 use crate::shard::buckets::Buckets;
 use crate::shard::census::Census;
-use crate::shard::customer::{Bucket, CustomerState, Slot, chain_of, customer_of, pack, unpack};
+use crate::shard::customer::{Bucket, CustomerState, Slot, chain_of, customer_of, pack};
 use crate::shard::decision::Decision;
 use crate::shard::indexes::Observer;
 use crate::shard::journal::Journals;
@@ -21,9 +23,6 @@ use sojourn_journey::tally::hourly::{Hourly, Occurrence};
 use sojourn_journey::time::Time;
 use std::sync::Arc;
 use tokio::time::Instant;
-
-/// How many buckets may be kept unpacked for decisions that have not been applied.
-const OPENED_MAX: usize = 2_048;
 
 /// A customer who was last used before the returned time counts as idle.
 pub fn idle_before(now: Instant) -> Instant {
@@ -81,15 +80,8 @@ pub struct ShardState {
     pub waiting: Waiting,
     /// The buckets that are unpacked.
     pub awake: AwakeBuckets,
-    /// Buckets that the owner has unpacked to decide on. Their slots stay packed, because packing them again could change
-    /// the bytes of an earlier release, and so this replica's hash.
-    pub opened: HashMap<u64, Opened>,
-}
-
-/// A bucket, and the bytes that it was unpacked from.
-pub struct Opened {
-    packed: Arc<[u8]>,
-    bucket: Arc<Bucket>,
+    /// The buckets that were unpacked for decisions in flight. Local to the owner.
+    pub opened: Opened,
 }
 
 /// A shard's state and its lock.
@@ -138,19 +130,8 @@ impl ShardState {
         let Some(Slot::Packed(packed)) = self.buckets.get(&hash) else {
             return self.look(hash);
         };
-        let opened = self.opened.get(&hash);
-        if let Some(opened) = opened.filter(|opened| Arc::ptr_eq(&opened.packed, packed)) {
-            return Ok(Lookup::Here(opened.bucket.clone()));
-        }
-        if self.opened.len() >= OPENED_MAX {
-            self.opened.clear();
-        }
-        let bucket = Arc::new(unpack(packed)?);
-        let opened = Opened {
-            packed: packed.clone(),
-            bucket: bucket.clone(),
-        };
-        self.opened.insert(hash, opened);
+        let bucket = self.opened.unpack(hash, packed)?;
+        self.opened.keep(hash, packed.clone(), bucket.clone());
         Ok(Lookup::Here(bucket))
     }
 
@@ -193,10 +174,7 @@ impl ShardState {
     pub fn bucket_mut(&mut self, hash: u64) -> Result<&mut Bucket, Unreadable> {
         let bucket = match self.buckets.get(&hash) {
             Some(Slot::Awake(_)) => None,
-            Some(Slot::Packed(packed)) => Some(match self.opened.remove(&hash) {
-                Some(opened) if Arc::ptr_eq(&opened.packed, packed) => opened.bucket,
-                _ => Arc::new(unpack(packed)?),
-            }),
+            Some(Slot::Packed(packed)) => Some(self.opened.take(hash, packed)?),
             Some(Slot::Evicted(..)) => {
                 return Err(Unreadable {
                     what: "the customers of a hash",
@@ -229,7 +207,7 @@ impl ShardState {
     }
 
     /// Reloads an evicted bucket at the log index `index`. Returns false if it is not evicted, or its chain hash differs.
-    pub fn come_back(&mut self, hash: u64, bucket: Bucket, index: u64) -> bool {
+    pub fn come_back(&mut self, hash: u64, bucket: Arc<Bucket>, index: u64) -> bool {
         match self.buckets.get(&hash) {
             Some(Slot::Evicted(chain, _)) if *chain == chain_of(&bucket) => {}
             _ => return false,
@@ -237,7 +215,7 @@ impl ShardState {
         if index > self.history_up_to {
             self.waiting.evicted(hash, None);
         }
-        self.put(hash, Slot::Awake(Arc::new(bucket)));
+        self.put(hash, Slot::Awake(bucket));
         self.awake.push(hash);
         true
     }
@@ -268,7 +246,7 @@ impl ShardState {
     pub fn rest(&mut self) {
         self.pack_idle(Instant::now(), usize::MAX);
         self.awake.shrink();
-        self.opened = HashMap::default();
+        self.opened = Opened::default();
         self.buckets.compact();
         self.journals.expire(Instant::now());
     }
