@@ -441,3 +441,32 @@ async fn listed(client: &Client, sent: &[(String, String)]) {
         }
     }
 }
+
+/// Customers who return together are read in batches.
+#[tokio::test(flavor = "multi_thread")]
+async fn customers_who_return_together_each_get_their_own_record() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = Server::serves(&folder.path().join("data"), SHORT).await;
+    let client = &server.client;
+    client.publish(VISITS, "test").await.expect("publishes");
+    let all_send = async |kind: &str, fate: &str| {
+        let mut pending = Vec::new();
+        for number in 0..150 {
+            let signal = Signal::new(kind)
+                .source("till")
+                .customer("id", number.to_string());
+            pending.push(client.enqueue(signal).await.expect("it is queued"));
+        }
+        for outcome in pending {
+            match outcome.await.expect("it is answered") {
+                Outcome::Done(receipt) => assert_eq!(receipt.first_word(), fate),
+                other => panic!("{kind}: {other:?}"),
+            }
+        }
+    };
+    all_send("shop.opened", "started").await;
+    all_send("shop.closed", "moved").await;
+    server.has_away(150).await;
+    // Without their record, a customer would get `no_match`.
+    all_send("shop.waved", "ended").await;
+}

@@ -54,11 +54,8 @@ impl AwakeCustomer {
         let (bucket, returning) = reload.await.map_err(Reply::Internal)?;
         self.start_from(&bucket);
         if let Some(packed) = &returning {
-            self.context
-                .state
-                .lock()
-                .opened
-                .keep(self.me.hash, Arc::from(&packed[..]), bucket);
+            let (hash, packed) = (self.me.hash, Arc::from(&packed[..]));
+            self.context.state.lock().opened.keep(hash, packed, bucket);
         }
         self.rows = Default::default();
         (self.returning, self.recalled, self.unread) = (returning, None, Unread::No);
