@@ -78,7 +78,7 @@ pub enum PlanPart {
         run: u32,
         /// The number of the stage to start in.
         stage: usize,
-        /// The cap of the entry rule. The caller must take a place under it before starting the execution.
+        /// The entry rule's `at_most` cap. The caller must reserve a place under it before starting the execution.
         cap: Option<EntryCap>,
         /// The rule's `per_day` cap for today. The caller must reserve a place under this cap first, and then under `cap`.
         daily: Option<EntryCap>,
@@ -324,7 +324,8 @@ impl Planning<'_> {
         self.parts.push(part);
     }
 
-    /// Tells the runs that have just completed about the change, which may be the value that their last message lacked.
+    /// Adds recently completed runs to `touched`, because the signal may supply a value that their last message needs
+    /// in order to render.
     fn touch_completed(&mut self, customer: &Customer) {
         for run in customer
             .runs
@@ -346,7 +347,7 @@ impl Planning<'_> {
         }
     }
 
-    /// Tells a run that does not get the signal about the change to its customer, if it may react to that.
+    /// Adds a run that does not receive the signal to `touched`, if it may react to the change in the customer record.
     fn touch(&mut self, run: &Run, compiled: Option<&Compiled>, state: JourneyState) {
         let asks = compiled.is_some_and(|c| c.wakes_on_customer);
         if self.changes && asks && state != JourneyState::Dropped {
@@ -372,7 +373,7 @@ impl Planning<'_> {
             }
             return false;
         }
-        // Concurrent runs share an instance, and only one of them sent the email.
+        // A signal about an email, such as an open, goes only to the concurrent run that sent that email.
         if compiled
             .as_ref()
             .is_some_and(|c| c.reentry == Reentry::Concurrent)
@@ -394,7 +395,8 @@ impl Planning<'_> {
         }
         let journey = run.journey.clone();
         let instance = run.instance.clone();
-        // Only the execution can tell whether a signal restarts an `idle` period, so it refuses those signals itself.
+        // Even in a journey that drops signals, activity restarts `idle` periods. Only the execution can tell whether
+        // this signal counts, so pass it on and let the execution refuse it.
         if state == JourneyState::Dropped && !compiled.is_some_and(|c| c.counts_as_activity(kind)) {
             self.refuse(&journey, instance, DROPS_SIGNALS.to_owned());
         } else {

@@ -49,17 +49,18 @@ pub struct Turn {
     purpose: Purpose,
     planned: IntoIter<PlanPart>,
     touched: IntoIter<ExecutionKey>,
-    /// Whether the questions have reached the `touched` executions.
+    /// Whether all `planned` executions have been asked, so that answers now come from the `touched` ones.
     is_touching: bool,
-    /// The record with the groups that earlier answers have assigned, or with fetched times, if there are any.
+    /// The record that executions see, if it differs from the one in `changes`. It adds the split groups assigned
+    /// earlier in this turn, or the times fetched for [`Need::Times`].
     assigned: Option<Arc<Customer>>,
-    /// The execution whose first waiting signal this turn may take.
+    /// For [`Input::Release`], the execution's state before the turn, which still has the signal being released.
     released: Option<Arc<Execution>>,
 }
 
 enum Purpose {
     Signal,
-    /// A notice or date, and the outcome if no journey has a use for it.
+    /// An audience notice or date signal, and the outcome to return if no journey reacts to it.
     Notice(Box<(Signal, Outcome)>),
     /// A signal that has waited for a paused journey.
     Waited(Box<Signal>),
@@ -67,7 +68,7 @@ enum Purpose {
     Departure,
     Enrolment,
     Command,
-    /// A timer, an action's result or a release.
+    /// A timer, an action's result, or the release of an input that was queued during a hold.
     Effect,
 }
 
@@ -154,7 +155,7 @@ fn signal(
         changes.engagement = Some(Box::new(engagement));
     }
 
-    // An unknown customer gets a record only if something has a use for the signal.
+    // Don't create a record for an unknown customer unless the signal matches a journey or has data worth keeping.
     if plan.parts.is_empty()
         && context.living().is_none()
         && !changes.change.is_remembered()
@@ -180,7 +181,7 @@ fn signal(
     Ok(Prepared::Ask(turn))
 }
 
-/// Takes the customer's next notice or date that is due, and treats it as a signal.
+/// Processes the customer's next audience notice or date entry that is due, as a signal.
 fn notice(context: &Context<'_>, mut customer: Arc<Customer>) -> Result<Prepared, Need> {
     let audiences = context.catalog.audiences();
     let executions = context.record.map_or(&[][..], |record| record.executions);
@@ -278,12 +279,13 @@ impl Turn {
         self.planned.as_slice()
     }
 
-    /// The record with which to answer the current question.
+    /// The customer record to pass to [`decide`] for the current [`Question`].
     pub fn customer(&self) -> &Arc<Customer> {
         self.assigned.as_ref().unwrap_or(&self.changes.customer)
     }
 
-    /// The next execution to ask. They are asked one at a time, so that each sees the groups that earlier ones assigned.
+    /// The next execution to ask. They are asked one at a time, so that each sees the split groups that earlier ones
+    /// assigned.
     pub fn next_question(&mut self) -> Option<Question> {
         let parts = &mut self.changes.parts;
         let planned = self.planned.find_map(|part| Question::of(part, parts));
@@ -303,7 +305,7 @@ impl Turn {
             if part.events.is_empty() {
                 return;
             }
-            // This replaces the part that only says that the run has ended.
+            // A completed run may already have a part with `Fate::Ended` and no events. Replace it.
             let same = (&part.journey, &part.instance, part.run);
             let parts = &mut self.changes.parts;
             parts.retain(|bare| (&bare.journey, &bare.instance, bare.run) != same);

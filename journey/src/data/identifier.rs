@@ -158,17 +158,16 @@ impl ExecutionId {
     }
 }
 
-/// The customer key and run number under which an adopted execution began. Its ID is computed from them.
+/// The original customer key and run number of an execution that a merge has moved. Its ID is still computed from them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {
     /// The customer key.
     pub key: Identifier,
-    /// The run.
     pub run: u32,
 }
 
 impl Origin {
-    /// The key and run of `origin`, or the given ones if the execution was never adopted.
+    /// The key and run of `origin`, or the given ones if no merge has moved the execution.
     pub fn or<'a>(
         origin: Option<&'a Origin>,
         key: &'a Identifier,

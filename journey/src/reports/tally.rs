@@ -50,9 +50,10 @@ pub struct JourneyTally<D = Sketch> {
     /// The moves in `flows`, broken down by the place of their transition or deadline, which is empty for a manual move. Moves
     /// that an earlier release counted are missing.
     pub ways: BTreeMap<(String, String), BTreeMap<String, u64>>,
-    /// The part of `ways` that every replica of a shard has counted. Not merged.
+    /// The part of `ways` recorded from feature level 8, which is the same on every replica. [`Self::merge`] ignores
+    /// it.
     pub agreed_ways: BTreeMap<(String, String), BTreeMap<String, u64>>,
-    /// Whether the replicas have adopted one owner's counts for the rest of `ways`. Not merged.
+    /// Whether the replicas have adopted the shard owner's counts for the rest of `ways`. [`Self::merge`] ignores it.
     pub ways_settled: bool,
     /// The results of message actions, by place.
     pub messages: BTreeMap<String, MessageTally>,
@@ -109,7 +110,7 @@ impl<D: Distribution> StageTally<D> {
 }
 
 impl<D: Distribution> JourneyTally<D> {
-    /// Moves from one stage to another.
+    /// The total number of moves between stages.
     pub fn moves(&self) -> u64 {
         self.flows.values().sum()
     }

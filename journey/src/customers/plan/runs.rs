@@ -33,7 +33,8 @@ impl<'a> Runs<'a> {
 /// The journeys to plan, with their runs: the customer's own in the record's order, and then the other `listening` ones.
 pub(super) fn by_journey<'a>(runs: &'a [Run], listening: &'a [String]) -> Vec<(&'a str, Runs<'a>)> {
     let mut groups: Vec<(&str, Runs<'_>)> = Vec::with_capacity(runs.len() + listening.len());
-    // Most journeys have one run, so most searches can be ruled out by the name's hash.
+    // Most journeys have one run. A hash that has not been seen proves that the journey is new, which saves searching
+    // `groups`.
     let mut seen = [false; HASHES];
     let mut add = |journey: &'a str, run: Option<&'a Run>| {
         let hash = xxh3_64(journey.as_bytes()) as usize % HASHES;

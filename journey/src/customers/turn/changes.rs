@@ -20,7 +20,7 @@ pub enum Outcome {
     Changed(Box<Changes>),
     /// There was nothing to do, as for a stale timer.
     Unchanged,
-    /// Nothing has a use for this signal of an unknown customer. These are the notes for its receipt.
+    /// The customer is unknown and nothing needs the signal, so no record is created. Holds the notes for the receipt.
     Unrecorded(Vec<String>),
     /// The signal repeats an earlier one, although its ID is new.
     Duplicate,
@@ -68,7 +68,6 @@ impl Changes {
         })
     }
 
-    /// Adds to the customer's activity.
     pub fn add_activity(&mut self, activity: &Activity) {
         self.change.activity.merge(activity);
         Arc::make_mut(&mut self.customer).activity.merge(activity);
@@ -85,7 +84,7 @@ impl Changes {
         }
     }
 
-    /// Records the conflicts that are new to the customer.
+    /// Records the identity conflicts that the customer's record does not have yet.
     pub fn add_conflicts(&mut self, found: &[Conflict]) {
         let mut new = self.customer.links.new_conflicts(found);
         new.retain(|conflict| !self.customer.owns(&conflict.identifier));
@@ -104,7 +103,7 @@ impl Changes {
         self.executions.push(Arc::new(after));
     }
 
-    /// Updates a customer's list of unsettled executions with their new states.
+    /// Updates a customer's list of [unsettled](Execution::is_unsettled) executions with their new states.
     pub fn update(unsettled: &mut Vec<Arc<Execution>>, changed: &[Arc<Execution>]) {
         let mut search = InOrder::default();
         for after in changed {
@@ -139,7 +138,6 @@ pub struct DecisionPart {
 }
 
 impl DecisionPart {
-    /// The part of an execution that has decided these events.
     pub fn new(key: ExecutionKey, events: Vec<Event>) -> DecisionPart {
         DecisionPart {
             journey: key.journey,
@@ -159,7 +157,7 @@ impl DecisionPart {
         }
     }
 
-    /// The fate of the input in this execution.
+    /// What this execution did with the input.
     pub fn fate(&self) -> Fate {
         self.fate.clone().unwrap_or_else(|| fate(&self.events))
     }

@@ -95,7 +95,8 @@ pub(super) fn prepare(
         all.find(|e| e.is_run(&journey, &instance, run))
     };
     let refused = |why| Ok(Prepared::Done(Outcome::Refused(why)));
-    // An unsettled execution can outlast its entry in the record, for example when a later run has started.
+    // Search the executions first. One that has ended with actions pending may no longer be in `customer.runs`, for
+    // example when a later run has started.
     let mut found = unsettled(key.run).map(|e| (e.run, e.version));
     let mut purpose = Purpose::Effect;
     if let Input::Command(_, command) = input {
@@ -137,8 +138,9 @@ pub(super) fn prepare(
             false => format!("the execution is on version {version}, not on version {from}"),
         });
     }
-    // A new version may have new watchers, and a record from before feature level 10 has no filtered times for its timers.
-    // An action's result must not wait for history, because the action would be repeated.
+    // Backfill the activity summary for a migration, whose target may watch other signals, and for a record from before
+    // feature level 10, which lacks the filtered times that `idle` timers need. Never do so for an action's result: if
+    // it were delayed by reading history, the action would be sent again.
     let is_unfilled = changes.customer.activity.watchers == 0
         && Feature::WholeHistory.is_available_at(context.moment.level)
         && !matches!(input, Input::ActionResult { .. });
@@ -187,7 +189,7 @@ pub struct Decided {
     pub after: Option<Arc<Execution>>,
 }
 
-/// Answers a [`Question`]. `input` is `None` for an execution that is only touched, and a migration needs its `target`.
+/// Answers a [`Question`]. `input` is `None` if [`Question::touched`] is set. A migration also needs `target`.
 ///
 /// # Errors
 /// The execution refuses a command.

@@ -22,7 +22,8 @@ impl<D: Distribution> Tally<D> {
         Some(Tally([(key.clone(), moves)].into()))
     }
 
-    /// Adopts an owner's counts of the moves that were not agreed. Only the first call for a version has an effect.
+    /// Replaces this replica's counts of the moves before feature level 8 with the shard owner's. Only the first call
+    /// for a version has an effect.
     pub fn settle(&mut self, owner: &Tally<D>) {
         for (key, theirs) in &owner.0 {
             let Some(ours) = self.0.get_mut(key).filter(|ours| !ours.ways_settled) else {
