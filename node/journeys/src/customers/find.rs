@@ -1,6 +1,6 @@
 //! Finds customers by the start of an identifier, for the search box.
 
-use super::texts::{self, identifiers};
+use super::texts::{self, Searched, identifiers};
 use crate::executions::{reading, unreadable};
 use crate::index::{Block, Indexes, Part, Tables};
 use memchr::memmem::Finder;
@@ -83,7 +83,7 @@ impl Wanted {
         // One more than the limit shows that there are more.
         let mut first = BinaryHeap::<(&str, u64)>::new();
         for block in &tables.customers.blocks {
-            block.search(workspace, &needle, |row, text, _| {
+            block.search(workspace, Searched::Identifiers, &needle, |row, text| {
                 let is_full = first.len() > self.limit;
                 let is_late = is_full && first.peek().is_some_and(|last| text > last.0);
                 if !is_late && self.matches(text) {

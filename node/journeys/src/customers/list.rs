@@ -204,17 +204,22 @@ impl Search {
         let (blocks, mut found) = (tables.customers.blocks.iter(), Vec::new());
         for block in blocks.skip_while(|block| block.hashes().last() < Some(&from)) {
             let start = found.len();
-            block.search(workspace, &needle, |row, _, values| {
-                let has_all = parts
-                    .iter()
-                    .all(|part| part.find(values.as_bytes()).is_some());
-                if has_all || block.is_abridged(row) {
-                    found.push((
-                        block.hashes()[row],
-                        has_all && is_exact && block.is_alone(row),
-                    ));
-                }
-            });
+            block.search(
+                workspace,
+                texts::Searched::Values,
+                &needle,
+                |row, values| {
+                    let has_all = parts
+                        .iter()
+                        .all(|part| part.find(values.as_bytes()).is_some());
+                    if has_all || block.is_abridged(row) {
+                        found.push((
+                            block.hashes()[row],
+                            has_all && is_exact && block.is_alone(row),
+                        ));
+                    }
+                },
+            );
             if address.is_none() && !parts.is_empty() {
                 found.extend(block.abridged(workspace).map(|hash| (hash, false)));
                 found[start..].sort_unstable();

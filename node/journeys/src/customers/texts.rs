@@ -1,7 +1,7 @@
 //! Indexes the text of customers, so that a search unpacks only those that can match.
 
 use crate::index::Block;
-use memchr::memmem::Finder;
+use memchr::memmem::{self, Finder};
 use sojourn_engine::history::stream_index::workspace_hash;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::customer::{Bucket, CustomerState};
@@ -9,7 +9,7 @@ use sojourn_engine::shard::read::ReadError;
 use sojourn_engine::shard::scan::{self, Detail};
 use sojourn_formats::fold;
 use sojourn_journey::customer::Customer;
-use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::ops::{Range, RangeInclusive};
 
 /// If a customer's values are longer than this, the index keeps only the words that have an `@`.
@@ -18,8 +18,10 @@ const INDEXED_BYTES: usize = 2 << 10;
 /// A customer's row before it is added to a block.
 pub(crate) struct Entry {
     workspace: u64,
-    /// The [`identifiers`], a carriage return, and a line for each value of an identifier or attribute, in folded form.
-    text: String,
+    identifiers: String,
+    /// A line for each value of an identifier or attribute, in folded form.
+    values: String,
+    fingerprints: String,
     is_abridged: bool,
 }
 
@@ -35,9 +37,14 @@ impl Entry {
         if is_abridged {
             values = Vec::from_iter(addresses(&values)).join("\n");
         }
+        let identifiers = identifiers(customer);
+        let all = fingerprints(identifiers.as_bytes()).chain(fingerprints(values.as_bytes()));
+        let fingerprints = BTreeSet::from_iter(all).into_iter().collect();
         Entry {
             workspace: workspace_hash(workspace.as_bytes()),
-            text: identifiers(customer) + "\r" + values.as_str() + "\n",
+            identifiers,
+            values,
+            fingerprints,
             is_abridged,
         }
     }
@@ -59,58 +66,93 @@ pub(super) fn addresses(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Hashes the bytes around each `@`. A text has every fingerprint that a part of it has.
-fn fingerprints(text: &[u8]) -> impl Iterator<Item = u32> {
+fn fingerprints(text: &[u8]) -> impl Iterator<Item = String> {
     let around =
         memchr::memchr_iter(b'@', text).filter_map(move |at| text.get(at.checked_sub(5)?..at + 5));
-    around.map(|bytes| xxhash_rust::xxh3::xxh3_64(bytes) as u32)
+    around.map(|bytes| format!("{:x}", xxhash_rust::xxh3::xxh3_64(bytes) as u32))
 }
 
-/// The texts of consecutive customers. They share one buffer, so that a single pass searches all of them.
+/// One text per row. They share a buffer, so that a single pass searches all of them.
+#[derive(Default)]
+struct Column {
+    /// Each text is followed by a line break, so that no row is empty.
+    buffer: String,
+    /// Where each row ends in the buffer.
+    ends: Vec<u32>,
+}
+
+impl Column {
+    fn start(&self, row: usize) -> u32 {
+        row.checked_sub(1).map_or(0, |before| self.ends[before])
+    }
+
+    fn bytes(&self) -> usize {
+        self.buffer.len() + size_of_val(self.ends.as_slice())
+    }
+
+    fn add(&mut self, text: &str) {
+        self.buffer.extend([text, "\n"]);
+        self.ends.push(self.buffer.len() as u32);
+    }
+
+    fn copy_rows(&mut self, from: &Column, rows: Range<usize>) {
+        let (start, end) = (from.start(rows.start), from.start(rows.end));
+        let offset = self.buffer.len() as u32;
+        self.buffer
+            .push_str(&from.buffer[start as usize..end as usize]);
+        let ends = from.ends[rows].iter();
+        self.ends.extend(ends.map(|end| end - start + offset));
+    }
+}
+
+/// The text that a search reads.
+#[derive(Clone, Copy)]
+pub(crate) enum Searched {
+    /// The result of [`identifiers`].
+    Identifiers,
+    /// The folded values of identifiers and attributes.
+    Values,
+}
+
+/// The texts of consecutive customers.
 #[derive(Default)]
 pub(crate) struct TextBlock {
     hashes: Vec<u64>,
     workspaces: Vec<u64>,
     abridged: Vec<bool>,
-    buffer: String,
-    /// Where each row ends in the buffer.
-    ends: Vec<u32>,
-    /// Lets a search for an email address skip the buffer. Every bounce that a provider reports causes one.
-    fingerprints: OnceCell<Box<[u32]>>,
+    identifiers: Column,
+    values: Column,
+    /// Lets a search for an email address skip the block. Every bounce that a provider reports causes such a search.
+    fingerprints: Column,
 }
 
 impl TextBlock {
-    fn start(&self, row: usize) -> u32 {
-        row.checked_sub(1).map_or(0, |before| self.ends[before])
-    }
-
-    /// Visits the number, identifiers and values of each of a workspace's rows in which a match begins.
+    /// Visits the number and text of each of a workspace's rows in which a match begins.
     pub fn search<'a>(
         &'a self,
         workspace: u64,
+        searched: Searched,
         needle: &Finder<'_>,
-        mut visit: impl FnMut(usize, &'a str, &'a str),
+        mut visit: impl FnMut(usize, &'a str),
     ) {
-        let bytes = self.buffer.as_bytes();
-        let known = || {
-            self.fingerprints
-                .get_or_init(|| fingerprints(bytes).collect())
-        };
-        if !fingerprints(needle.needle()).all(|one| known().contains(&one)) {
+        let known = self.fingerprints.buffer.as_bytes();
+        if fingerprints(needle.needle()).any(|one| memmem::find(known, one.as_bytes()).is_none()) {
             return;
         }
-        let (mut row, mut from) = (0, 0);
+        let column = match searched {
+            Searched::Identifiers => &self.identifiers,
+            Searched::Values => &self.values,
+        };
+        let (bytes, mut row, mut from) = (column.buffer.as_bytes(), 0, 0);
         while from < bytes.len()
             && let Some(found) = needle.find(&bytes[from..])
         {
-            while self.ends[row] as usize <= from + found {
+            while column.ends[row] as usize <= from + found {
                 row += 1;
             }
-            from = self.ends[row] as usize;
-            if self.workspaces[row] == workspace
-                && let Some((identifiers, values)) =
-                    self.buffer[self.start(row) as usize..from].split_once('\r')
-            {
-                visit(row, identifiers, values);
+            from = column.ends[row] as usize;
+            if self.workspaces[row] == workspace {
+                visit(row, &column.buffer[column.start(row) as usize..from - 1]);
             }
         }
     }
@@ -142,29 +184,28 @@ impl Block for TextBlock {
     }
 
     fn bytes(&self) -> usize {
-        self.buffer.len() + self.hashes.len() * size_of::<(u64, u64, bool, u32)>()
+        let texts = self.identifiers.bytes() + self.values.bytes() + self.fingerprints.bytes();
+        texts + self.hashes.len() * (size_of::<(u64, u64)>() + size_of::<bool>())
     }
 
     fn add(&mut self, hash: u64, entry: Entry, _: &mut ()) {
         self.hashes.push(hash);
         self.workspaces.push(entry.workspace);
         self.abridged.push(entry.is_abridged);
-        self.buffer.push_str(&entry.text);
-        self.ends.push(self.buffer.len() as u32);
+        self.identifiers.add(&entry.identifiers);
+        self.values.add(&entry.values);
+        self.fingerprints.add(&entry.fingerprints);
     }
 
     fn copy_rows(&mut self, from: &TextBlock, rows: Range<usize>) {
-        let (start, end) = (from.start(rows.start), from.start(rows.end));
-        let offset = self.buffer.len() as u32;
         self.hashes.extend_from_slice(&from.hashes[rows.clone()]);
         self.workspaces
             .extend_from_slice(&from.workspaces[rows.clone()]);
         self.abridged
             .extend_from_slice(&from.abridged[rows.clone()]);
-        self.buffer
-            .push_str(&from.buffer[start as usize..end as usize]);
-        let ends = from.ends[rows].iter();
-        self.ends.extend(ends.map(|end| end - start + offset));
+        self.identifiers.copy_rows(&from.identifiers, rows.clone());
+        self.values.copy_rows(&from.values, rows.clone());
+        self.fingerprints.copy_rows(&from.fingerprints, rows);
     }
 }
 
@@ -210,9 +251,13 @@ mod tests {
         block.add(2, Entry::new("shop", &customer), &mut ());
         for end in 0..=address.len() {
             for start in 0..=end {
-                let (needle, mut rows) = (Finder::new(&address[start..end]), Vec::new());
-                block.search(workspace_hash(b"shop"), &needle, |row, _, _| rows.push(row));
-                assert_eq!(rows, [1], "{start}..{end}");
+                for searched in [Searched::Identifiers, Searched::Values] {
+                    let (needle, mut rows) = (Finder::new(&address[start..end]), Vec::new());
+                    block.search(workspace_hash(b"shop"), searched, &needle, |row, _| {
+                        rows.push(row)
+                    });
+                    assert_eq!(rows, [1], "{start}..{end}");
+                }
             }
         }
     }
