@@ -93,12 +93,27 @@ pub enum Row<'a> {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Values<'a>(pub &'a [u8]);
 
+impl<'a> Values<'a> {
+    /// Returns the next value whose column `select` maps to something. The values before it are skipped without being read.
+    pub fn next_selected<T>(
+        &mut self,
+        select: impl Fn(usize) -> Option<T>,
+    ) -> Option<(T, &'a str)> {
+        loop {
+            if let Some(column) = select(take_varint(&mut self.0)? as usize) {
+                return Some((column, take_text(&mut self.0)?));
+            }
+            take_bytes(&mut self.0)?;
+        }
+    }
+}
+
 impl<'a> Iterator for Values<'a> {
     type Item = (usize, &'a str);
 
     #[inline]
     fn next(&mut self) -> Option<(usize, &'a str)> {
-        Some((take_varint(&mut self.0)? as usize, take_text(&mut self.0)?))
+        self.next_selected(Some)
     }
 }
 
@@ -181,14 +196,17 @@ impl Row<'_> {
 pub struct Rows<'a>(pub &'a [u8]);
 
 impl<'a> Rows<'a> {
+    #[inline]
     fn number(&mut self) -> Option<u32> {
         u32::try_from(take_varint(&mut self.0)?).ok()
     }
 
+    #[inline]
     fn time(&mut self) -> Option<i64> {
         take_fixed(&mut self.0).map(u64::cast_signed)
     }
 
+    #[inline]
     fn values(&mut self) -> Option<Values<'a>> {
         take_bytes(&mut self.0).map(Values)
     }

@@ -7,7 +7,7 @@ use crate::convert::Unreadable;
 use crate::convert::state::customer_from;
 use crate::convert::value::{identifier_from, value_from};
 use crate::shard::customer::CustomerState;
-use crate::wire::{field, fields};
+use crate::wire::{Field, field, fields};
 use prost::Message;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::identifier::customer_hash;
@@ -161,7 +161,13 @@ pub(super) fn put_named(
     let own_name = field(named, 1)?.bytes;
     for &(column, name) in columns {
         if own_name == name.as_bytes() {
-            let value: v1::Value = decode(field(named, 2)?.bytes)?;
+            let value = field(named, 2)?.bytes;
+            // Most values are strings, which need no decoding.
+            if let Some(Ok(string @ Field { number: 5, .. })) = fields(value).next() {
+                put_value(to, column, string.text()?);
+                continue;
+            }
+            let value: v1::Value = decode(value)?;
             let value = value.kind.is_some().then(|| value_from(value));
             put_stored(to, column, value.transpose()?.unwrap_or(Value::Null));
         }

@@ -33,7 +33,7 @@ pub(crate) struct Taken {
     pub hash: u64,
     pub slot: Slot,
     /// Evicted customers that have been prefetched, or have not reached the history store yet.
-    waiting: Option<Arc<[u8]>>,
+    waiting: Option<Bytes>,
     /// Decisions that have not reached the history store yet.
     recent: Vec<Record>,
     erased_before: u64,
@@ -84,7 +84,7 @@ impl Taken {
     /// Returns the packed customers of an evicted slot.
     pub fn evicted(&self, replica: &impl Replica, chain: u64) -> Result<Bytes, ReadError> {
         let stored = match &self.waiting {
-            Some(packed) => Some(Bytes::copy_from_slice(packed)),
+            Some(packed) => Some(packed.clone()),
             None => replica.history().evicted(replica.shard(), self.hash)?,
         };
         match stored {
@@ -180,9 +180,7 @@ fn prefetch(replica: &impl Replica, slots: &mut [Taken]) {
     );
     for (hash, packed) in stored {
         if let Ok(at) = unread.binary_search_by_key(&hash, |taken| taken.hash) {
-            unread[at]
-                .waiting
-                .get_or_insert_with(|| Arc::from(&packed[..]));
+            unread[at].waiting.get_or_insert(packed);
         }
     }
 }
@@ -228,7 +226,7 @@ fn take_batch(
         hash,
         slot: slot.clone(),
         waiting: match slot {
-            Slot::Evicted(..) => state.waiting.evicted_of(hash),
+            Slot::Evicted(..) => state.waiting.evicted_of(hash).map(Bytes::from_owner),
             Slot::Awake(_) | Slot::Packed(_) => None,
         },
         recent: state.waiting.records(hash),

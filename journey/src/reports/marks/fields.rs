@@ -1,7 +1,9 @@
 //! Reads single fields of a signal's data. A field's name has dots between its levels, and a key may contain dots too.
 
 use crate::value::Value;
-use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde::de::{
+    DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor,
+};
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Write as _};
 
@@ -40,7 +42,9 @@ pub(super) fn read(
         path: None,
         texts,
     };
-    root.deserialize(&mut serde_json::Deserializer::from_slice(json))
+    // Validating the text once is cheaper than validating each key and value.
+    let json = std::str::from_utf8(json).map_err(serde_json::Error::custom)?;
+    root.deserialize(&mut serde_json::Deserializer::from_str(json))
 }
 
 /// Reads the value at a path that is, or leads to, a wanted field.
@@ -155,8 +159,10 @@ impl<'a> Visitor<'_> for Key<'a> {
                 Some(parent) => field.strip_prefix(parent)?.strip_prefix('.')?,
                 None => field.as_str(),
             };
-            let rest = inner.strip_prefix(key)?;
-            (rest.is_empty() || rest.starts_with('.')).then(|| &field[..field.len() - rest.len()])
+            // Test the length first, which rules out most fields without comparing them.
+            let (start, rest) = inner.split_at_checked(key.len())?;
+            ((rest.is_empty() || rest.starts_with('.')) && start == key)
+                .then(|| &field[..field.len() - rest.len()])
         }))
     }
 }

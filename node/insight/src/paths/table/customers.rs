@@ -6,17 +6,40 @@ use std::collections::HashMap;
 
 /// A merge may be seen halfway, when a record that has been merged still lists its own links.
 const LONGEST_CHAIN: usize = 8;
+/// How many members are fetched into the processor's cache together, and the most bytes of each.
+const FETCHED_MEMBERS: usize = 32;
+const FETCHED_BYTES: usize = 1_024;
+const CACHE_LINE: usize = 64;
 
 /// The rows of one customer key.
 #[derive(Clone, Copy)]
 pub(super) struct Member<'a> {
     pub hash: u64,
-    pub record: &'a Record,
+    /// The record's [`Record::names`].
+    names: &'a [u32],
     /// From its `Customer` row up to that of the next key with the same hash.
     rows: Rows<'a>,
 }
 
 impl<'a> Member<'a> {
+    /// Converts a name in these rows to its index among the table's names.
+    pub fn name(self, number: u32) -> usize {
+        self.names.get(number as usize).map_or(0, |at| *at as usize)
+    }
+
+    /// The first bytes of the key's value, as a number that sorts in the same order.
+    fn prefix(self) -> u128 {
+        let mut bytes = self.key().1.bytes();
+        u128::from_be_bytes(std::array::from_fn(|_| bytes.next().unwrap_or(0)))
+    }
+
+    fn links(self) -> impl Iterator<Item = u64> {
+        self.head().filter_map(|row| match row {
+            Row::Linked(hash) => Some(hash),
+            _ => None,
+        })
+    }
+
     /// The rows after the key.
     pub fn rows(self) -> Rows<'a> {
         let mut rows = self.rows;
@@ -76,21 +99,33 @@ impl<'a> Customer<'a, '_> {
 impl<'a> Customers<'a> {
     /// The records must include all that are connected to any of them.
     pub fn new(records: impl Iterator<Item = (u64, &'a Record)>) -> Customers<'a> {
-        let mut members = Vec::with_capacity(records.size_hint().0);
+        // Records are scattered in memory, so reading one is slow. This pass notes enough to seldom need a second look.
+        let mut sorted = Vec::with_capacity(records.size_hint().0);
         for (hash, record) in records {
-            split(record.rows(), |rows| {
-                members.push(Member { hash, record, rows })
-            });
-        }
-        members.sort_by_cached_key(|member| (member.key().1, member.hash));
-        let mut merged_into: HashMap<u64, u32> = HashMap::new();
-        for (at, member) in (0..).zip(&members) {
-            for row in member.head() {
-                if let Row::Linked(linked) = row {
-                    merged_into.insert(linked, at);
-                }
+            let mut add = |rows| {
+                let member = Member {
+                    hash,
+                    names: &record.names,
+                    rows,
+                };
+                sorted.push((member.prefix(), member.links().next().is_some(), member));
+            };
+            match record.has_one_key {
+                true => add(record.rows()),
+                false => split(record.rows(), add),
             }
         }
+        sorted.sort_unstable_by_key(|(prefix, ..)| *prefix);
+        for tied in sorted.chunk_by_mut(|a, b| a.0 == b.0) {
+            tied.sort_by_cached_key(|(.., member)| (member.key().1, member.hash));
+        }
+        let mut merged_into: HashMap<u64, u32> = HashMap::new();
+        for (at, (_, has_links, member)) in (0..).zip(&sorted) {
+            if *has_links {
+                merged_into.extend(member.links().map(|linked| (linked, at)));
+            }
+        }
+        let members = Vec::from_iter(sorted.into_iter().map(|(.., member)| member));
         let home = |at: u32| {
             let next = |at: &u32| merged_into.get(&members[*at as usize].hash).copied();
             let chain = std::iter::successors(Some(at), next).take(LONGEST_CHAIN);
@@ -105,10 +140,28 @@ impl<'a> Customers<'a> {
 
     pub fn iter(&self) -> impl Iterator<Item = Customer<'a, '_>> {
         let groups = self.order.chunk_by(|a, b| a.0 == b.0);
-        groups.map(|order| Customer {
-            all: &self.members,
-            order,
+        let (mut next, mut fetched) = (0, 0);
+        groups.map(move |order| {
+            if next >= fetched {
+                self.fetch(next);
+                fetched = next + FETCHED_MEMBERS;
+            }
+            next += order.len();
+            Customer {
+                all: &self.members,
+                order,
+            }
         })
+    }
+
+    /// Touches the rows of the next members. Their cache misses then overlap, which nearly halves the time to read them.
+    fn fetch(&self, from: usize) {
+        for (_, at) in self.order[from..].iter().take(FETCHED_MEMBERS) {
+            let bytes = self.members[*at as usize].rows.0.iter().take(FETCHED_BYTES);
+            for byte in bytes.step_by(CACHE_LINE) {
+                std::hint::black_box(*byte);
+            }
+        }
     }
 }
 

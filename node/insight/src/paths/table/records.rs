@@ -9,7 +9,9 @@ use std::sync::Arc;
 pub(super) struct Record {
     bytes: Box<[u8]>,
     /// The index in [`Records::names`] of each name on its page.
-    names: Arc<[u32]>,
+    pub names: Arc<[u32]>,
+    /// Whether the rows belong to a single customer key, as they do unless hashes collide.
+    pub has_one_key: bool,
 }
 
 impl Record {
@@ -18,7 +20,7 @@ impl Record {
     }
 
     /// Converts a name in these rows to its index in [`Records::names`].
-    pub fn name(&self, number: u32) -> usize {
+    fn name(&self, number: u32) -> usize {
         self.names.get(number as usize).map_or(0, |at| *at as usize)
     }
 
@@ -103,14 +105,15 @@ impl Records {
         let numbers = names.into_iter().map(|name| self.number(name));
         let names: Arc<[u32]> = std::iter::once(0).chain(numbers).collect();
         for (hash, bytes) in page.hashes.into_iter().zip(page.rows) {
-            // The copy frees the page, so that an erased customer's rows don't outlive their record.
-            let record = Record {
-                bytes: bytes[..].into(),
-                names: names.clone(),
-            };
             self.remove(hash);
-            self.index(hash, &record);
             self.row_bytes += bytes.len();
+            // Rows that share a page's buffer are copied, so that an erased customer's rows don't outlive their record.
+            let mut record = Record {
+                bytes: Vec::from(bytes).into(),
+                names: names.clone(),
+                has_one_key: false,
+            };
+            self.index(hash, &mut record);
             self.all.insert(hash, record);
         }
     }
@@ -122,10 +125,11 @@ impl Records {
         })
     }
 
-    fn index(&mut self, hash: u64, record: &Record) {
-        let mut has_mappings = false;
+    fn index(&mut self, hash: u64, record: &mut Record) {
+        let (mut has_mappings, mut keys) = (false, 0);
         for row in record.rows() {
             has_mappings |= matches!(row, Row::Mapped { .. });
+            keys += usize::from(matches!(row, Row::Customer { .. }));
             let other = match row {
                 Row::Linked(other) => other,
                 Row::Execution { id, .. } => id.customer,
@@ -135,6 +139,7 @@ impl Records {
                 self.connections.extend([(hash, other), (other, hash)]);
             }
         }
+        record.has_one_key = keys == 1;
         if has_mappings {
             for mapping in record.mappings() {
                 *self.mappings.entry(mapping).or_default() += 1;

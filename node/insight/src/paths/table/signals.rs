@@ -25,7 +25,7 @@ fn collect<'a>(customer: Customer<'a, '_>, signals: &mut Vec<Signal<'a>>) {
         for row in member.rows() {
             match row {
                 Row::Signal { name, time, values } => {
-                    signals.push((time, Some(member.record.name(name)), values));
+                    signals.push((time, Some(member.name(name)), values));
                 }
                 Row::Omitted { time, values } => signals.push((time, None, values)),
                 Row::Message(_) | Row::Execution { .. } => break,
@@ -121,7 +121,7 @@ pub(super) fn write_assigned(
     let mark = format!("{journey} {split}");
     for customer in customers.iter() {
         let counted = customer.members().flat_map(|member| {
-            let name = move |number| names[member.record.name(number)].as_str();
+            let name = move |number| names[member.name(number)].as_str();
             let mut current = "";
             member.rows().filter_map(move |row| match row {
                 Row::Execution { journey, .. } => {

@@ -80,7 +80,7 @@ fn pieces(member: Member<'_>, of: usize) -> impl Iterator<Item = Piece<'_>> {
                 version,
                 time,
             } = rows.next()?
-                && member.record.name(journey) == of
+                && member.name(journey) == of
             {
                 return Some(Piece {
                     member,
@@ -174,7 +174,7 @@ fn visits(writer: &mut Writer<'_>, pieces: &[Piece<'_>], with_details: bool) {
     let (mut latest, mut current) = (i64::MIN, None);
     for piece in pieces {
         let step = |writer: &mut Writer<'_>, name, time| {
-            let activity = writer.activity(piece.member.record.name(name))?;
+            let activity = writer.activity(piece.member.name(name))?;
             Some(Step {
                 activity,
                 time,

@@ -76,24 +76,19 @@ impl<'a> Writer<'a> {
     }
 
     /// Adds values to the current signal.
-    pub fn set(&mut self, values: Values<'_>) {
+    pub fn set(&mut self, mut values: Values<'_>) {
         if self.event_columns.is_empty() {
             return;
         }
-        for (column, text) in values {
-            if let Some(column) = self.column(column) {
-                self.rows.set(column, self.log.value(text));
-            }
+        while let Some((column, text)) = values.next_selected(|column| self.column(column)) {
+            self.rows.set(column, self.log.value(text));
         }
     }
 
     /// Starts a signal that may be older than those before it, whose values then stay the latest.
-    pub fn start_signal(&mut self, time: i64, values: Values<'_>) {
+    pub fn start_signal(&mut self, time: i64, mut values: Values<'_>) {
         self.rows.end_signal();
-        for (column, text) in values {
-            let Some(column) = self.column(column) else {
-                continue;
-            };
+        while let Some((column, text)) = values.next_selected(|column| self.column(column)) {
             let value = self.log.value(text);
             match time < self.times[column] {
                 true => self.rows.set_late(column, value),
