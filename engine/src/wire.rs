@@ -54,12 +54,13 @@ pub fn field(message: &[u8], number: u32) -> Result<Field<'_>, Unreadable> {
 }
 
 /// Copies a message without some fields, so that decoding it costs less. A malformed rest is left for the decoder to report.
-pub(crate) fn without(mut message: &[u8], numbers: &[u32]) -> bytes::Bytes {
+pub(crate) fn without(
+    mut message: &[u8],
+    mut skips: impl FnMut(Field<'_>) -> bool,
+) -> bytes::Bytes {
     let (mut kept, mut rest) = (Vec::with_capacity(message.len()), message);
-    while !numbers.is_empty()
-        && let Some(field) = take_field(&mut rest)
-    {
-        if !numbers.contains(&field.number) {
+    while let Some(field) = take_field(&mut rest) {
+        if !skips(field) {
             kept.extend_from_slice(&message[..message.len() - rest.len()]);
         }
         message = rest;
@@ -68,7 +69,8 @@ pub(crate) fn without(mut message: &[u8], numbers: &[u32]) -> bytes::Bytes {
     kept.into()
 }
 
-#[inline]
+// As a call, this is the largest single cost of reading stored messages.
+#[inline(always)]
 fn take_field<'a>(from: &mut &'a [u8]) -> Option<Field<'a>> {
     let key = take_varint(from)?;
     let (value, bytes): (u64, &[u8]) = match key & 7 {
@@ -91,6 +93,13 @@ fn take_field<'a>(from: &mut &'a [u8]) -> Option<Field<'a>> {
 
 #[inline]
 pub(crate) fn take_varint(from: &mut &[u8]) -> Option<u64> {
+    // Most keys and lengths fit in one byte.
+    if let Some((&byte, rest)) = from.split_first()
+        && byte < 0x80
+    {
+        *from = rest;
+        return Some(byte.into());
+    }
     let mut value = 0;
     for (at, byte) in from.iter().take(10).enumerate() {
         value |= u64::from(byte & 0x7f) << (7 * at);

@@ -147,7 +147,9 @@ fn from_history(
         if follower.is_none() && !may_add_to(&page, request, encoded)? {
             return Ok(true);
         }
-        let decision = Decision::decode(&wire::without(encoded, skipped))?;
+        let decision = Decision::decode(&wire::without(encoded, |field| {
+            skipped.contains(&field.number)
+        }))?;
         if decision.workspace != record.workspace || decision.customer != record.customer.key {
             return Ok(true);
         }
@@ -299,7 +301,9 @@ mod tests {
             counted: Some(Default::default()),
             ..input.clone()
         };
-        let partial = wire::without(&whole.encode_to_vec(), EFFECTS);
+        let partial = wire::without(&whole.encode_to_vec(), |field| {
+            EFFECTS.contains(&field.number)
+        });
         assert_eq!(stored::Decision::decode(partial).unwrap(), input);
     }
 }

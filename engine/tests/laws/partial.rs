@@ -7,7 +7,7 @@ use crate::script::{Step, WORKSPACE};
 use sojourn_engine::audience::{caught_up, filled};
 use sojourn_engine::shard::customer::{CustomerState, pack};
 use sojourn_engine::shard::scan::Detail;
-use sojourn_journey::audience::Audiences;
+use sojourn_journey::audience::{Audience, Audiences};
 use std::sync::Arc;
 
 fn generate(random: &mut Random) -> Vec<Step> {
@@ -25,13 +25,16 @@ fn audiences(engine: &Engine) -> Arc<Audiences> {
     view.workspace_or_empty(WORKSPACE).audiences.clone()
 }
 
-fn decoded(record: &CustomerState, detail: Detail) -> CustomerState {
+fn decoded(record: &CustomerState, detail: Detail<'_>) -> CustomerState {
     let bucket = detail.unpack(&pack(&vec![record.clone()]));
     bucket.expect("a readable record").remove(0)
 }
 
 #[test]
 fn a_partial_record_lacks_only_what_its_detail_leaves_out() {
+    let parse = |when: &str| Audience::parse(&format!("audience: a\nwhen: {when}")).expect(when);
+    let everything = parse("size(customer) > 1 && happened(app.login)");
+    let by_plan = parse("customer.plan == 'pro'");
     crate::check(generate, |steps| {
         for record in after(steps.iter()).records() {
             let mut activity = decoded(&record, Detail::Whole);
@@ -46,7 +49,16 @@ fn a_partial_record_lacks_only_what_its_detail_leaves_out() {
             customer.activity = Default::default();
             customer.audiences = Default::default();
 
-            for (detail, expected) in [(Detail::Activity, activity), (Detail::Profile, profile)] {
+            let mut plan = profile.clone();
+            Arc::make_mut(&mut plan.customer)
+                .attributes
+                .retain(|name, _| name == "plan");
+
+            for (detail, expected) in [
+                (Detail::Verdict(&everything), activity),
+                (Detail::Verdict(&by_plan), plan),
+                (Detail::Profile, profile),
+            ] {
                 let found = decoded(&record, detail);
                 if found != expected {
                     return Err(format!("{found:#?}\ndiffers from\n{expected:#?}"));
@@ -72,15 +84,12 @@ fn a_preview_gives_the_verdict_of_a_whole_record_that_has_caught_up() {
             for audience in previewed.all().iter().map(|saved| &saved.audience) {
                 let index = audiences(&engine).with(audience.clone(), now);
                 let whole = caught_up(context, &index, hash, record, now).expect("a history");
-                let partial = if audience.measures().is_empty() {
-                    decoded(record, Detail::Profile)
-                } else {
-                    let mut partial = decoded(record, Detail::Activity);
+                let mut partial = decoded(record, Detail::Verdict(audience));
+                if !audience.measures().is_empty() {
                     let fill = index.fill_for(audience, &partial.customer);
                     let fill = filled(context, fill, hash, &partial).expect("a history");
                     index.take_fill(Arc::make_mut(&mut partial.customer), fill, now);
-                    partial
-                };
+                }
                 let found = audience.verdict(&partial.customer, now);
                 let expected = audience.verdict(&whole, now);
                 if found != expected {

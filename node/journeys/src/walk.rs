@@ -76,7 +76,7 @@ impl Walk {
         self,
         shard: &Shard,
         workspace: &str,
-        detail: Detail,
+        detail: Detail<'_>,
         mut visit: impl FnMut(u64, CustomerState) -> Result<ControlFlow<()>, ReadError>,
     ) -> Result<String, Status> {
         let mut is_full = false;

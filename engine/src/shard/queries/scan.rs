@@ -2,9 +2,11 @@
 //! fetches evicted customers by range.
 
 use crate::convert::Unreadable;
-use crate::shard::customer::{Bucket, Slot, chain_of, unpack_without};
+use crate::shard::customer::{Bucket, Slot, chain_of, unpack_part};
 use crate::shard::read::{self, ReadError, Replica};
+use crate::wire;
 use bytes::Bytes;
+use sojourn_journey::audience::Audience;
 use std::ops::{Bound, RangeInclusive};
 use std::sync::Arc;
 
@@ -12,33 +14,54 @@ use std::sync::Arc;
 const BATCH: usize = 256;
 
 /// How much of each record a reader needs.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Detail {
+#[derive(Clone, Copy)]
+pub enum Detail<'a> {
     Whole,
-    /// The fields that audiences are computed from. Executions, recent messages and archived broadcasts may be missing.
-    Activity,
+    /// Enough to compute this audience's verdict. Even attributes may be missing.
+    Verdict(&'a Audience),
     /// Identifiers, attributes and links. Runs, executions, activity and memberships may be missing.
     Profile,
 }
 
-impl Detail {
+impl Detail<'_> {
     /// Decodes this much of a packed bucket.
     ///
     /// # Errors
     /// It is malformed.
     pub fn unpack(self, packed: &[u8]) -> Result<Bucket, Unreadable> {
-        unpack_without(packed, self.skipped())
+        unpack_part(packed, |state| self.select(state))
     }
 
-    /// The fields of `stored::CustomerState` that are not decoded.
-    fn skipped(self) -> &'static [u32] {
-        match self {
-            Detail::Whole => &[],
+    /// Copies the needed fields of a `stored::CustomerState`.
+    fn select(self, state: &[u8]) -> Bytes {
+        let audience = match self {
+            Detail::Whole => return Bytes::copy_from_slice(state),
+            Detail::Verdict(audience) => Some(audience),
+            Detail::Profile => None,
+        };
+        let has_measures = audience.is_some_and(|audience| !audience.measures().is_empty());
+        let mut oldest = i64::MAX;
+        let mut is_unused = |attribute: &[u8]| -> Result<bool, Unreadable> {
+            // Measures depend on how long the customer has been known, which their oldest attribute may show.
+            if has_measures {
+                let occurred = wire::field(attribute, 3)?.value.cast_signed();
+                if occurred < oldest {
+                    oldest = occurred;
+                    return Ok(false);
+                }
+            }
+            let name = wire::field(attribute, 1)?.bytes;
+            Ok(audience.is_some_and(|audience| !audience.reads(name)))
+        };
+        wire::without(state, |field| match field.number {
+            // attributes; the decoder reports a malformed one
+            4 => is_unused(field.bytes).unwrap_or(false),
+            // runs, recent, trace, audiences and activity
+            5 | 8 | 15 | 18 | 40 => !has_measures,
             // executions, sends and broadcasts
-            Detail::Activity => &[10, 41, 210],
-            // runs, recent, executions, trace, audiences, activity, sends and broadcasts
-            Detail::Profile => &[5, 8, 10, 15, 18, 40, 41, 210],
-        }
+            10 | 41 | 210 => true,
+            _ => false,
+        })
     }
 }
 
@@ -63,7 +86,7 @@ pub fn slots(
 pub fn buckets(
     replica: &impl Replica,
     hashes: RangeInclusive<u64>,
-    detail: Detail,
+    detail: Detail<'_>,
 ) -> impl Iterator<Item = Result<(u64, Arc<Bucket>), ReadError>> {
     let mut next = Some(*hashes.start());
     let batches = std::iter::from_fn(move || {

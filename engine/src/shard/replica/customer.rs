@@ -4,7 +4,7 @@
 mod slot;
 
 pub use slot::{Slot, chain_of, chain_of_packed, chain_of_slot, idle_since, pack, unpack};
-pub(crate) use slot::{chain, messages, unpack_without};
+pub(crate) use slot::{chain, messages, unpack_part};
 
 use crate::convert::linking::{record_from, record_to};
 use crate::convert::state::{customer_from, customer_to, execution_from, execution_to};

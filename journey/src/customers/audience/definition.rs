@@ -108,6 +108,15 @@ impl Audience {
     pub fn attributes(&self) -> &BTreeSet<String> {
         &self.attributes
     }
+
+    /// Whether the condition can depend on the attribute with this UTF-8 name.
+    pub fn reads(&self, attribute: &[u8]) -> bool {
+        self.reads_everything
+            || self
+                .attributes
+                .iter()
+                .any(|name| name.as_bytes() == attribute)
+    }
 }
 
 fn problem((line, column): (u32, u32), path: &str, message: String) -> Problem {

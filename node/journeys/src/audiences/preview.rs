@@ -3,6 +3,7 @@
 use super::definitions::{Unseen, parse};
 use super::membership::{consent_source, current, customer_to};
 use super::{AudiencesService, index};
+use crate::customers::texts;
 use crate::executions::reading;
 use crate::limits;
 use crate::walk::{Walk, progress};
@@ -10,6 +11,7 @@ use sojourn_engine::audience::{caught_up, filled};
 use sojourn_engine::catalog::CatalogState;
 use sojourn_engine::clock;
 use sojourn_engine::owner::Shard;
+use sojourn_engine::shard::read;
 use sojourn_engine::shard::scan::Detail;
 use sojourn_journey::audience::{Audience, Audiences, Departure, DepartureKind, Verdict};
 use sojourn_journey::reading::Rules;
@@ -152,10 +154,9 @@ impl Comparison {
             },
         );
         let reads_history = !self.audience.measures().is_empty();
-        let detail = match (is_saved, reads_history) {
-            (true, _) => Detail::Whole,
-            (false, true) => Detail::Activity,
-            (false, false) => Detail::Profile,
+        let detail = match is_saved {
+            true => Detail::Whole,
+            false => Detail::Verdict(&self.audience),
         };
         let token = walk.visit(shard, &self.workspace, detail, |hash, record| {
             let was_member = is_saved && {
@@ -190,8 +191,13 @@ impl Comparison {
             }
             match verdict {
                 Verdict::Member if page.samples.len() < samples => {
-                    let sample = customer_to(self.catalog.as_deref(), &self.workspace, &customer);
-                    page.samples.push(sample);
+                    // The scan may have skipped the attributes that hold the name and consent.
+                    let (bucket, _) = read::bucket(shard, hash)?;
+                    let whole = texts::of(&bucket, &self.workspace)
+                        .find(|whole| whole.customer.key == customer.key);
+                    page.samples.extend(whole.map(|whole| {
+                        customer_to(self.catalog.as_deref(), &self.workspace, &whole.customer)
+                    }));
                 }
                 Verdict::Member | Verdict::NotMember => {}
                 Verdict::Unknown(_) => {

@@ -145,11 +145,14 @@ pub fn pack(bucket: &Bucket) -> Vec<u8> {
 }
 
 pub fn unpack(packed: &[u8]) -> Result<Bucket, Unreadable> {
-    unpack_without(packed, &[])
+    unpack_part(packed, bytes::Bytes::copy_from_slice)
 }
 
-/// Unpacks a bucket without some fields of `stored::CustomerState`.
-pub(crate) fn unpack_without(packed: &[u8], skipped: &[u32]) -> Result<Bucket, Unreadable> {
+/// Unpacks a bucket, decoding only what `select` copies from each `stored::CustomerState`.
+pub(crate) fn unpack_part(
+    packed: &[u8],
+    select: impl Fn(&[u8]) -> bytes::Bytes,
+) -> Result<Bucket, Unreadable> {
     let unreadable = |why: String| Unreadable {
         what: "a packed customer",
         why,
@@ -165,8 +168,8 @@ pub(crate) fn unpack_without(packed: &[u8], skipped: &[u32]) -> Result<Bucket, U
     while !rest.is_empty() {
         let state =
             wire::take_bytes(&mut rest).ok_or_else(|| unreadable("it is cut short".into()))?;
-        let state = stored::CustomerState::decode(wire::without(state, skipped))
-            .map_err(|e| unreadable(e.to_string()))?;
+        let state =
+            stored::CustomerState::decode(select(state)).map_err(|e| unreadable(e.to_string()))?;
         bucket.push(CustomerState::from_stored(state)?);
     }
     Ok(bucket)
