@@ -34,6 +34,7 @@ fn decoded(record: &CustomerState, detail: Detail<'_>) -> CustomerState {
 fn a_partial_record_lacks_only_what_its_detail_leaves_out() {
     let parse = |when: &str| Audience::parse(&format!("audience: a\nwhen: {when}")).expect(when);
     let everything = parse("size(customer) > 1 && happened(app.login)");
+    let by_signal = parse("happened(app.login)");
     let by_plan = parse("customer.plan == 'pro'");
     crate::check(generate, |steps| {
         for record in after(steps.iter()).records() {
@@ -48,6 +49,13 @@ fn a_partial_record_lacks_only_what_its_detail_leaves_out() {
             customer.runs.clear();
             customer.activity = Default::default();
             customer.audiences = Default::default();
+
+            let oldest = |state: &CustomerState| {
+                state.customer.attributes.values().map(|a| a.occurred).min()
+            };
+            if oldest(&decoded(&record, Detail::Verdict(&by_signal))) != oldest(&profile) {
+                return Err(format!("the oldest attribute of {profile:#?} is missing"));
+            }
 
             let mut plan = profile.clone();
             Arc::make_mut(&mut plan.customer)

@@ -13,12 +13,13 @@ use crate::customers::texts::{self, TextBlock};
 use crate::executions::filter::Filter;
 use crate::executions::rows::{self, Executions};
 use parking_lot::{Mutex, MutexGuard};
+use sojourn_engine::hashing::HashMap;
 use sojourn_engine::owner::Shard;
 use sojourn_engine::shard::indexes::Observer;
 use sojourn_engine::shard::read::ReadError;
 use sojourn_engine::shard::scan;
 use std::any::Any;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Instant;
 

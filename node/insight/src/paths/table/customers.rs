@@ -1,8 +1,8 @@
 //! Groups records into customers. After a merge, each piece of history stays on the record where it was written.
 
 use super::records::Record;
+use sojourn_engine::hashing::HashMap;
 use sojourn_engine::table::rows::{Row, Rows, Values};
-use std::collections::HashMap;
 
 /// A merge may be seen halfway, when a record that has been merged still lists its own links.
 const LONGEST_CHAIN: usize = 8;
@@ -119,7 +119,7 @@ impl<'a> Customers<'a> {
         for tied in sorted.chunk_by_mut(|a, b| a.0 == b.0) {
             tied.sort_by_cached_key(|(.., member)| (member.key().1, member.hash));
         }
-        let mut merged_into: HashMap<u64, u32> = HashMap::new();
+        let mut merged_into: HashMap<u64, u32> = HashMap::default();
         for (at, (_, has_links, member)) in (0..).zip(&sorted) {
             if *has_links {
                 merged_into.extend(member.links().map(|linked| (linked, at)));
@@ -179,5 +179,48 @@ pub(super) fn split<'a>(mut rows: Rows<'a>, mut found: impl FnMut(Rows<'a>)) {
             Some(_) => {}
             None => return found(Rows(start)),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::records::Records;
+    use super::*;
+
+    #[test]
+    fn customers_are_in_name_order_despite_long_prefixes_shared_hashes_and_merges() {
+        let key = |name| Row::Customer {
+            identifier: "user",
+            name,
+        };
+        let mut page = sojourn_proto::v1::TablePage::default();
+        for (hash, rows) in [
+            (1, vec![key("a very long shared prefix 2")]),
+            (2, vec![key("zoë"), key("al"), Row::Linked(4)]),
+            (3, vec![key("a very long shared prefix 1")]),
+            (4, vec![key("visitor")]),
+            (5, vec![key("a")]),
+        ] {
+            let mut bytes = Vec::new();
+            rows.iter().for_each(|row| row.write(&mut bytes));
+            page.hashes.push(hash);
+            page.rows.push(bytes.into());
+        }
+        let mut records = Records::default();
+        records.add(Vec::new(), page);
+        let customers = Customers::new(records.all.iter().map(|(hash, record)| (*hash, record)));
+        let names = customers
+            .iter()
+            .map(|one| Vec::from_iter(one.members().map(|member| member.key().1)).join("+"));
+        assert_eq!(
+            Vec::from_iter(names),
+            [
+                "a",
+                "a very long shared prefix 1",
+                "a very long shared prefix 2",
+                "visitor+al",
+                "zoë"
+            ]
+        );
     }
 }

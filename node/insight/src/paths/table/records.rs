@@ -1,8 +1,9 @@
 //! The rows of a workspace's records, as their shards sent them, and which records belong together.
 
+use sojourn_engine::hashing::HashMap;
 use sojourn_engine::table::rows::{Row, Rows};
 use sojourn_proto::v1;
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The rows of one hash.
@@ -67,9 +68,9 @@ pub(super) struct Records {
 impl Default for Records {
     fn default() -> Records {
         Records {
-            all: HashMap::new(),
+            all: HashMap::default(),
             names: vec!["(other types)".to_owned()],
-            numbers: HashMap::new(),
+            numbers: HashMap::default(),
             mappings: BTreeMap::new(),
             connections: BTreeSet::new(),
             row_bytes: 0,
