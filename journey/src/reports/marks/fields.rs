@@ -7,8 +7,8 @@ use serde::de::{
 use std::collections::BTreeMap;
 use std::fmt::{self, Display, Write as _};
 
-/// Returns the field that a source names, unless it computes something: `item.sku` for `event.item.sku` and for
-/// `signal.data.item.sku`.
+/// The data field that a variable reads, such as `item.sku` for `event.item.sku` or `signal.data.item.sku`. Returns
+/// `None` for any other expression.
 pub fn field_of(source: &str) -> Option<&str> {
     let is_name = |name: &str| {
         name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
@@ -132,7 +132,7 @@ impl Level<'_> {
     }
 }
 
-/// Reads a key, and returns its path if a wanted field starts with that.
+/// Reads an object key, and returns its full path if it is a wanted field or contains one.
 struct Key<'a> {
     fields: &'a [(usize, String)],
     parent: Option<&'a str>,
