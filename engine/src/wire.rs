@@ -8,7 +8,7 @@ use crate::convert::Unreadable;
 /// A field of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Field<'a> {
-    /// Its number in the schema.
+    /// The field number in the `.proto` file.
     pub number: u32,
     /// The value of a varint or fixed-width field, or else 0.
     pub value: u64,
@@ -39,7 +39,8 @@ pub fn fields(mut message: &[u8]) -> impl Iterator<Item = Result<Field<'_>, Unre
     })
 }
 
-/// Returns the first field with a number, or an empty one, as protobuf does for defaults.
+/// Returns the first field with this number. A missing field reads as zero or empty, like a
+/// protobuf default.
 ///
 /// # Errors
 /// The message is malformed.
@@ -53,7 +54,8 @@ pub fn field(message: &[u8], number: u32) -> Result<Field<'_>, Unreadable> {
     }))
 }
 
-/// Copies a message without some fields, so that decoding it costs less. A malformed rest is left for the decoder to report.
+/// Copies a message without some fields, so that decoding it costs less. Anything from the first
+/// malformed field on is copied unchanged, for the decoder to report.
 pub(crate) fn without(
     mut message: &[u8],
     mut skips: impl FnMut(Field<'_>) -> bool,

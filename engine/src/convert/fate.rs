@@ -1,4 +1,4 @@
-//! Converts what became of a signal in one execution.
+//! Converts a [`Fate`]: the effect that a signal had on one execution.
 
 use sojourn_journey::receipt::Fate;
 use sojourn_proto::v1;
@@ -21,7 +21,8 @@ pub fn fate_to(fate: Fate) -> v1::Fate {
     v1::Fate { fate: Some(fate) }
 }
 
-/// Reads the stored fate of a part without events, which was either refused or had ended.
+/// Reads the stored result of a signal that caused no events: it was refused or held, or the
+/// execution had ended.
 pub fn bare_fate_from(fate: v1::Fate) -> Fate {
     match fate.fate {
         Some(v1::fate::Fate::Refused(v1::fate::Refused { reason })) => Fate::Refused { reason },

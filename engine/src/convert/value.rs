@@ -1,4 +1,4 @@
-//! Converts values.
+//! Converts expression values and identifiers to and from protobuf.
 
 use super::{Unreadable, need};
 use sojourn_journey::signal::Identifier;

@@ -1,4 +1,5 @@
-//! Reads the signals of one record. Its trace answers from memory if it has everything that is wanted.
+//! Reads the signals of one record, from its in-memory trace if that is sufficient, and otherwise
+//! from history.
 //!
 //! Every email that the customer was sent counts as an `email.sent` signal, even if nothing needed that signal at the time.
 
@@ -85,7 +86,8 @@ fn new_page(record: &CustomerState, request: &PastRequest) -> PastPage {
     page
 }
 
-/// The wanted signals in a record's trace, and whether they are the whole answer.
+/// Reads the requested signals from a record's in-memory trace. The flag is false if history must
+/// be read for a complete result.
 pub(super) fn from_trace(
     context: &ShardContext,
     record: &CustomerState,
@@ -133,7 +135,8 @@ fn from_history(
     let (mut page, mut bytes, mut count, mut previous) = (new_page(record, request), 0, 0, 0);
     let mut follower = needs_messages(context, request).then(|| Follower::new(context));
     let from = request.from.max(record.complete_from());
-    // To follow messages, start from the beginning, because a message may have been created on an earlier page.
+    // To collect messages, replay from the start: an action that completes on this page may have
+    // been created on an earlier one.
     let start = if follower.is_some() { 0 } else { from };
     let skipped = if follower.is_some() { &[] } else { EFFECTS };
     decisions(context, hash, record, start, |index, encoded| {
@@ -226,7 +229,7 @@ fn decisions(
     from: u64,
     mut visit: impl FnMut(u64, &[u8]) -> Result<bool, ReadError>,
 ) -> Result<(), ReadError> {
-    // Starting at 0 saves a backward seek.
+    // To read the whole history, pass 0, which saves the store a backward seek for the first value.
     let from = if from > record.first_index { from } else { 0 };
     read::records_while(context, hash, from, |stored| {
         if stored.index < record.first_index {

@@ -1,4 +1,5 @@
-//! Laws about scans that decode only part of each record: they find what they would in the whole one.
+//! Property tests: a scan that decodes only part of each record gives the same result as one that
+//! decodes all of it.
 
 use crate::engine::Engine;
 use crate::past::{definitions, events, is_definition, perform};
@@ -85,7 +86,8 @@ fn a_preview_gives_the_verdict_of_a_whole_record_that_has_caught_up() {
         let engine = after(steps.iter().filter(|step| !is_draft(step)));
         let context = &engine.shard.context;
         let mut records = engine.records();
-        // A simulation cannot block to read merged records.
+        // Skip merged customers. Reading their other records blocks, which this single-threaded
+        // runtime cannot do.
         records.retain(|r| r.pointer().is_none() && r.customer.links.linked.is_empty());
         for record in &records {
             let (hash, now) = (record.id().hash, record.changed_at());

@@ -24,7 +24,8 @@ use sojourn_proto::v1::BatchOutcome;
 use sojourn_proto::v1::batch_operation::Enrol;
 use std::sync::Arc;
 
-/// The answer of a record that is not a customer, or has already entered. `entry` is the ID in the batch's list.
+/// The answer if the record is frozen, merged or already enrolled. `entry` is the member's ID in
+/// the batch's list.
 fn known_answer(record: &CustomerState, batch: u64, entry: ExecutionId) -> Option<Answer> {
     let is_marked =
         |subject: Subject| subject.outcome(&record.customer) == Some(BatchOutcome::Done);
@@ -42,7 +43,8 @@ fn known_answer(record: &CustomerState, batch: u64, entry: ExecutionId) -> Optio
     }
 }
 
-/// Why a listed member is left out now, regardless of the journey.
+/// Why a member who was listed for the batch no longer qualifies. The journey's own entry rules are
+/// checked later.
 fn exclusion(
     space: &WorkspaceView,
     enrol: &Enrol,
@@ -65,7 +67,7 @@ fn exclusion(
 }
 
 impl AwakeCustomer {
-    /// Why a broadcast that goes to each address once leaves this record out.
+    /// Why this customer is skipped, if the broadcast sends only one email per address.
     fn address_exclusion(
         &self,
         space: &WorkspaceView,
@@ -90,7 +92,8 @@ impl AwakeCustomer {
         listed: Subject,
         why: &str,
     ) -> Result<(), Reply> {
-        // A customer who returns after an erasure is not the listed member.
+        // If the record was erased after the batch was created, it now belongs to a new customer,
+        // so record nothing.
         let member = self.living().filter(|record| {
             record.erased_at.is_none_or(|at| at.0 < batch.created_at)
                 && listed.outcome(&record.customer).is_none()

@@ -39,32 +39,34 @@ pub struct ShardState {
     pub dirty: HashSet<u64>,
     /// The changed hashes that the running checkpoint is writing.
     pub dirty_taken: HashSet<u64>,
-    /// The time of the shard's latest decision. Only a time repair moves it back.
+    /// The time of the shard's latest decision. It moves back only when an operator repairs times
+    /// that a wrong clock left in the future.
     pub last_at: Time,
     /// Decisions use the catalog at this position.
     pub catalog: u64,
     pub counters: Tally,
-    /// Entries, exits and emails by hour.
+    /// Journey entries, exits and emails, counted by hour.
     pub hourly: Hourly,
-    /// Stalled executions and unfinished actions, once alerts have asked for them.
+    /// Counts of stalled executions and unfinished actions. Empty until an alert first needs them.
     pub census: Census,
     pub traces: Traces,
     /// Recent changes, for reports. Local to this replica.
     pub journals: Journals,
     /// The indexes of executions and customers. Local to the owner.
     pub indexes: Option<Arc<dyn Observer>>,
-    /// Decisions ignored because they were decided on another state.
+    /// The number of decisions that were ignored because they were made on an outdated state.
     pub ignored: u64,
     pub customers: u64,
-    /// How many steps of merges and unlinks have been applied. Backups compare this number.
+    /// How many steps of merges and unlinks have been applied. A backup checks that it has not
+    /// changed, to be sure that no merge ran meanwhile.
     pub merge_steps: u64,
-    /// The counts and sweeps of audiences.
+    /// Each audience's member count, and the progress of recomputing memberships.
     pub audiences: AudienceState,
-    /// The buckets whose audiences are due soon. Local to the owner.
+    /// The buckets whose audience memberships must be re-evaluated soon. Local to the owner.
     pub audiences_due: DueRecords,
-    /// The lists of batches.
+    /// Each batch operation's list of items on this shard, and its progress.
     pub batches: Lists,
-    /// The end of the shard's audit chain, once it has a row.
+    /// The latest link of the hash chain over the shard's audit rows; `None` before the first row.
     pub audit: Option<sojourn_proto::stored::AuditChain>,
     /// Log index of the last entry applied.
     pub applied: u64,
@@ -74,7 +76,8 @@ pub struct ShardState {
     pub history_up_to: u64,
     /// The log index of the checkpoint that the state was loaded from, or 0. History must reach at least this far.
     pub restored: u64,
-    /// Log index of the last entry that erased something which the checkpoint's base still holds, or 0.
+    /// The log index of the last erasure whose data is still in the latest full checkpoint, or 0.
+    /// While this is set, the next checkpoint must be a full one.
     pub stale_base: u64,
     /// History that is not in the store yet.
     pub waiting: Waiting,
@@ -88,7 +91,8 @@ pub struct ShardState {
 pub type Shared = Arc<Mutex<ShardState>>;
 
 impl ShardState {
-    /// The time up to which the hourly counts miss activity; zero if they miss none.
+    /// The time from which the hourly counts are complete; zero if they cover the shard's whole
+    /// life.
     pub fn hourly_since(&self) -> Time {
         match self.hourly.since {
             Some(since) => since,
@@ -110,7 +114,7 @@ impl ShardState {
         }
     }
 
-    /// All customers of a hash.
+    /// Looks up the customers with this hash, without reading the disk.
     pub fn look(&self, hash: u64) -> Result<Lookup, Unreadable> {
         Ok(match self.buckets.get(&hash) {
             None => Lookup::Nobody,
@@ -135,12 +139,12 @@ impl ShardState {
         Ok(Lookup::Here(bucket))
     }
 
-    /// A bucket's next due time.
+    /// When the bucket's next timer or action is due.
     pub fn next_due(&self, hash: u64) -> Option<Time> {
         self.buckets.get(&hash).and_then(Slot::next_due)
     }
 
-    /// Tells the owner's queue when a bucket's audiences are due.
+    /// Updates a bucket's entry in `audiences_due`. Does nothing unless this node owns the shard.
     pub(crate) fn note_audiences_due(&mut self, hash: u64) {
         if self.audiences_due.is_open() {
             let due = self.buckets.get(&hash).and_then(Slot::audiences_due);
@@ -153,7 +157,7 @@ impl ShardState {
         self.buckets.get(&hash).map_or(Ok(None), Slot::open)
     }
 
-    /// The customer of a key, if known and in memory.
+    /// A copy of the customer with this key, unless it is unknown or evicted.
     ///
     /// # Errors
     /// As [`Self::here`].
@@ -251,7 +255,8 @@ impl ShardState {
         self.journals.expire(Instant::now());
     }
 
-    /// xxh3-128 over the canonical states in key order, and the shard's counters.
+    /// The hash by which replicas are compared: xxh3-128 over the encoded buckets in key order and
+    /// the shard-wide state.
     pub fn hash(&self) -> u128 {
         let mut hasher = xxhash_rust::xxh3::Xxh3::new();
         for (hash, slot) in self.buckets.iter() {
@@ -293,7 +298,6 @@ pub use Lookup as Look;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Applied {
-        /// Log index.
         index: u64,
         /// The decision's position within the log entry.
         sub: u32,

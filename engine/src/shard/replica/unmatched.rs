@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// Most rows fit in this many bytes.
 const USUAL_BYTES: usize = 256;
 
-/// A signal that moved nothing in one execution.
+/// A signal that reached an execution but matched no transition.
 pub(super) struct Unmatched<'a> {
     pub kind: &'a str,
     pub execution: Arc<Execution>,
