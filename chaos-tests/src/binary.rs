@@ -17,7 +17,7 @@ pub fn sojourn() -> Result<&'static Path> {
     built.as_deref().map_err(|why| anyhow!("{why}"))
 }
 
-// The tests of all packages share this file. If it is rebuilt during a run, servers that start later use the new build.
+// The tests of all packages share one binary. If it is rebuilt during a run, servers that start later use the new build.
 fn find() -> Result<PathBuf> {
     if let Some(named) = std::env::var_os("SOJOURN_BIN") {
         let named = PathBuf::from(named);

@@ -46,8 +46,8 @@ pub struct Plan {
     pub load: Load,
     /// The kinds of fault to inject.
     pub kinds: Vec<Kind>,
-    /// Whether a decision that is ignored after the faults is a violation. A debug build on a busy machine can lose owners
-    /// without any fault.
+    /// Whether it is a violation for a replica to ignore a deposed owner's decision after the faults have ended. Debug builds
+    /// turn this off, because on a busy machine their shards can change owners without any fault.
     pub strict: bool,
     /// Whether to log each step to stderr.
     pub verbose: bool,

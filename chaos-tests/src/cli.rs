@@ -5,7 +5,7 @@ use anyhow::{Context, Result};
 use std::ffi::OsStr;
 use std::process::{Command, Output, Stdio};
 
-/// The CLI with the servers that it talks to.
+/// Runs `sojourn` commands against a fixed list of servers.
 #[derive(Clone, Debug)]
 pub struct Cli {
     servers: String,

@@ -60,7 +60,7 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// The binary that new nodes start with, unless it is the one of this work tree.
+    /// The binary that new nodes start with. `None` means the build of the working tree.
     pub fn initial_binary(&self) -> Option<&Path> {
         self.setup.binary.as_deref()
     }
@@ -184,7 +184,7 @@ impl Cluster {
         self.started(place).await
     }
 
-    /// Sets the binary for a node's next start; `None` is the binary of this work tree.
+    /// Sets the binary for a node's next start. `None` means the build of the working tree.
     pub fn set_binary(&mut self, place: usize, binary: Option<&Path>) {
         self.nodes[place].set_binary(binary.map(Path::to_owned));
     }

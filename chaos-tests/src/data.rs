@@ -83,7 +83,7 @@ impl Log {
         Ok(Log { header, rows })
     }
 
-    /// A deterministic sample of the bank's file, with all events of one application in every `parts`.
+    /// Samples about one in `parts` of the bank's loan applications, with all their events. The sample is always the same.
     pub fn part_of_loan(parts: u64) -> Result<Log> {
         let file = find_loan_file()?.context(
             "the loan file is absent: put the shared folder beside the work tree, or name it with SOJOURN_SHARED",

@@ -8,7 +8,7 @@ use sojourn_client::wire::timeline_entry::cause::Cause;
 use sojourn_client::{Error, Identifier, Outcome, Receipt};
 use std::collections::BTreeMap;
 
-/// The journey of all customers.
+/// The name of the journey that every customer in a chaos run follows.
 pub const JOURNEY: &str = "chaos";
 /// The source of every signal.
 pub const SOURCE: &str = "chaos";
@@ -36,7 +36,7 @@ impl Answer {
         }
     }
 
-    /// The receipt, if the signal was stored. A signal that matches no customer is not.
+    /// The receipt, unless the signal matched no customer and was therefore not stored.
     pub fn recorded(&self) -> Option<&Receipt> {
         match self {
             Answer::Receipt(receipt) if !receipt.no_match => Some(receipt),
@@ -51,7 +51,7 @@ pub struct Attempt {
     pub customer: usize,
     /// The signal's ID, which no other customer's signal has.
     pub id: String,
-    /// The client that sent it.
+    /// The index of the client that sent the signal.
     pub client: usize,
     /// The sequence number within that client.
     pub number: u64,
@@ -91,9 +91,9 @@ pub struct Look {
 pub struct History {
     /// Indexed by customer number.
     pub customers: Vec<Identifier>,
-    /// In order of completion.
+    /// Every attempt to send a signal, in order of completion.
     pub attempts: Vec<Attempt>,
-    /// In order of completion.
+    /// Every read, in order of completion.
     pub looks: Vec<Look>,
 }
 

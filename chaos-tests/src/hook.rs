@@ -24,7 +24,7 @@ pub struct Got {
     pub body: serde_json::Value,
     /// Whether the signature is valid, or `None` if the request has none.
     pub signed: Option<bool>,
-    /// When it arrived, microseconds since 1970.
+    /// When the request arrived, in microseconds since 1970.
     pub at: i64,
     /// The status code of the response.
     pub answered: u16,

@@ -95,7 +95,7 @@ pub async fn import_under(
     loan::publish(&cli).await?;
     let mut row = part.somewhere(chance);
     if incident == Incident::Upgrade {
-        // Early, so that most of the import runs during the upgrade.
+        // Start the upgrade early, so that most of the import runs during it.
         row = (row / 8).max(50);
     }
     let mut importing = Importing::start(loan::import(&cli, &part.file, "60s")?)?;
@@ -119,7 +119,7 @@ pub async fn import_under(
         check_report(&report, &part.expected)
             .with_context(|| format!("the report of node {}", cluster.id(place)))?;
     }
-    // Signals may be missing from traces until an upgrade is finished.
+    // Path reports may miss signals that arrived before an upgrade was finished, so that scenario skips them.
     if incident != Incident::Upgrade {
         loan::check_paths(&cluster.commands(), &part.file).await?;
         loan::check_stage_paths(&cluster.commands(), &part.expected).await?;

@@ -150,8 +150,8 @@ async fn join(
     processes: Processes,
     mut cut: watch::Receiver<HashSet<Cut>>,
 ) -> Result<()> {
-    // Reading `/proc` takes tens of milliseconds. Doing so for every attempt to reach a dead node, or on a thread that forwards
-    // heartbeats, would make healthy links time out and reconnect endlessly.
+    // Identifying the caller through `/proc` takes tens of milliseconds, which could delay heartbeats until healthy links time
+    // out. So connect first, to fail fast if the node is dead, and read `/proc` on a blocking thread.
     let nothing_is_cut = cut.borrow().is_empty();
     let node = if nothing_is_cut {
         Some(TcpStream::connect(behind).await?)
@@ -216,7 +216,8 @@ fn speaker(stream: &TcpStream, processes: &Processes) -> Option<usize> {
     else {
         return None;
     };
-    // A read can skip rows while other sockets close, and an unidentified connection would never be cut.
+    // Retry, because reading `/proc/net/tcp` can skip rows while other sockets close. An unidentified connection could not be
+    // cut.
     let inode = (0..3).find_map(|_| {
         let table = std::fs::read_to_string("/proc/net/tcp").ok()?;
         inode(&table, theirs, ours)

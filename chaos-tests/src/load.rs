@@ -44,7 +44,7 @@ pub struct Plan {
 /// An acknowledged signal.
 #[derive(Clone, Copy, Debug)]
 pub struct Ack {
-    /// The shard that decided it.
+    /// The shard that processed the signal.
     pub shard: u32,
     /// When it was scheduled to be sent.
     pub due: Instant,
@@ -78,7 +78,7 @@ impl Drop for Load {
     }
 }
 
-/// The name of a load's customer.
+/// The identifier of a numbered customer in the load called `name`.
 pub fn customer(name: &str, number: usize) -> Identifier {
     Identifier::new("load_id", format!("{name}-{number}"))
 }
@@ -122,8 +122,8 @@ impl Books {
         self.between(from, until).count() as f64 / seconds.max(f64::MIN_POSITIVE)
     }
 
-    /// The longest gap between one shard's acknowledgements that overlaps a period, and that shard. An unfinished gap counts up
-    /// to `until`.
+    /// Finds the longest time for which a shard acknowledged nothing, among the gaps that overlap a period. Returns the gap and
+    /// the shard. A gap that is still open is measured up to `until`.
     pub fn longest_gap(&self, from: Instant, until: Instant) -> Option<(Duration, u32)> {
         let mut last: BTreeMap<u32, Instant> = BTreeMap::new();
         let mut longest: Option<(Duration, u32)> = None;

@@ -52,7 +52,7 @@ impl Part {
         Part::of(synthetic::log(SEED, scaled(applications as usize) as u32))
     }
 
-    /// All rows of a log.
+    /// Writes the log to a temporary file, and computes its expected results.
     pub fn of(log: Log) -> Result<Part> {
         let folder = tempfile::tempdir()?;
         let file = folder.path().join("part.csv");
@@ -248,7 +248,7 @@ pub async fn check_paths(cli: &Cli, file: &Path) -> Result<()> {
             writeln!(known, "{row}")?;
         }
     }
-    // The definition's stages test the signals' data, and combine several signals.
+    // Compare both without and with the path definition, whose stages filter on signal data and combine several signals.
     for flags in [&[][..], &["--definition", PATHS]] {
         let asked = [&["path", "report"][..], flags].concat();
         let mut offline = cli.command(&asked)?;
@@ -338,7 +338,7 @@ pub async fn check_stage_paths(cli: &Cli, expected: &Expected) -> Result<()> {
     Ok(())
 }
 
-/// Checks the number of executions in each stage against the oracle, and one timeline in `every`.
+/// Checks the number of executions in each stage against the oracle, and a sample of timelines. `every` is the sampling interval.
 pub async fn check_places(client: &Client, expected: &Expected, every: usize) -> Result<()> {
     let found = figures(client, "loan").await?;
     ensure!(
@@ -375,13 +375,13 @@ pub async fn check_places(client: &Client, expected: &Expected, every: usize) ->
     Ok(())
 }
 
-/// Checks that one row in `every` still has a receipt, with the outcome that the oracle expects.
+/// Checks that a sample of rows still have receipts with the expected outcomes. `every` is the sampling interval.
 pub async fn check_receipts(client: &Client, part: &Part, every: usize) -> Result<()> {
     let rows = part.rows.iter().zip(&part.expected.rows).step_by(every);
     futures::stream::iter(rows)
         .map(|(row, fate)| async move {
             if *fate == "no_match" {
-                // Such a signal is counted, but not stored.
+                // A signal that matches no customer is not stored, so its receipt cannot be fetched.
                 return Ok(());
             }
             let who = Identifier::new("application_id", &row.application);

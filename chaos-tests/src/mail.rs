@@ -15,7 +15,7 @@ pub struct Mail {
     pub to: String,
     /// The headers and body.
     pub raw: String,
-    /// When the relay was about to accept the recipient. Until then the sender could still call the message off.
+    /// The time just before the relay replied to `RCPT TO`. Until then, the sender could still cancel the message.
     pub offered: Option<Instant>,
 }
 
@@ -57,7 +57,7 @@ impl Mail {
 #[derive(Default)]
 struct Inner {
     got: Vec<Mail>,
-    /// The reply at a step, for recipients whose address starts with a prefix.
+    /// The configured rejections: the SMTP step, the prefix of the recipients' addresses, and the reply.
     refused: Vec<(Step, String, String)>,
     asked: Vec<String>,
     greetings: Vec<String>,
@@ -65,7 +65,7 @@ struct Inner {
     delay: Duration,
     /// The step at which replies are currently withheld.
     stalled: watch::Sender<Option<Step>>,
-    /// The number of connections that are waiting at that step.
+    /// The number of connections that are waiting for a withheld reply.
     waiting: usize,
     hangs_up: bool,
     /// The limit on messages per second, and when the latest ones were accepted.
@@ -141,7 +141,7 @@ impl MailRelay {
         self.inner().quota = Some((per_second, Vec::new()));
     }
 
-    /// Stops refusing.
+    /// Removes all configured rejections.
     pub fn accept_all(&self) {
         self.inner().refused.clear();
     }
@@ -161,7 +161,7 @@ impl MailRelay {
         self.inner().waiting
     }
 
-    /// Every recipient that was named, accepted or not.
+    /// The address in every `RCPT TO` command so far, whether or not it was accepted.
     pub fn asked(&self) -> Vec<String> {
         self.inner().asked.clone()
     }

@@ -23,7 +23,7 @@ stages:
   - { stage: lost, end: lost }
 ";
 
-/// Renames the stage, inserts a timer before the running one, changes that one's duration, and counts signals.
+/// Version 2 renames the stage, inserts a new timer before the existing one, lengthens the existing timer, and counts signals.
 const SECOND: &str = "
 journey: trial
 entry: [{ on: t.started }]
@@ -47,15 +47,14 @@ const PATIENCE: Duration = Duration::from_secs(1_800);
 pub struct Scenario {
     /// How many executions to migrate.
     pub executions: usize,
-    /// The batch's rate, per second.
+    /// Migrations per second.
     pub rate: u32,
     /// The rate of the signals whose latency is measured.
     pub signals: f64,
-    /// How long to measure those signals before the migration.
+    /// How long to measure the baseline latency before the migration.
     pub quiet: Duration,
 }
 
-/// The times of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Timings {
     /// From the start of the batch to its end.
@@ -129,7 +128,7 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
     let ticks = Load::start(client.clone(), plan);
     let is_done = AtomicBool::new(false);
     let migrated = async {
-        // The first part lets the entry actions settle.
+        // Let the entry actions finish before measuring the baseline.
         tokio::time::sleep(scenario.quiet / 2).await;
         let quiet_from = Instant::now();
         tokio::time::sleep(scenario.quiet).await;
@@ -138,7 +137,8 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
         is_done.store(true, Ordering::Relaxed);
         times.map(|(killed, ended)| [quiet_from, begun, killed, ended])
     };
-    // These signals race with the migrations of their own executions. They start early, so that the load is the same throughout.
+    // Send signals to the executions being migrated, so that the two race. Sending starts before the baseline is measured, so
+    // that the load is the same throughout.
     let pinged = async {
         let mut sent = 0;
         while !is_done.load(Ordering::Relaxed) {
@@ -153,7 +153,7 @@ pub async fn run(cluster: &mut Cluster, scenario: Scenario) -> Result<Timings> {
     let timings = Timings {
         duration: ended - begun,
         quiet: p99(&ticks, quiet_from, begun),
-        // Signals that were in flight at the kill wait for the failover.
+        // Exclude the last 100 ms, because signals that were in flight at the kill had to wait for the failover.
         migrating: p99(&ticks, begun, killed - Duration::from_millis(100)),
         with_kill: p99(&ticks, begun, ended),
     };

@@ -165,8 +165,8 @@ impl Expected {
             .collect()
     }
 
-    /// How long the completed visits lasted in a stage path, by stage. There, a move is never earlier than the one before
-    /// it, so that a path's stays add up to its duration.
+    /// The durations of completed visits by stage, as Path Finder computes them. It treats an out-of-order transition as
+    /// simultaneous with the previous one, so that the visits add up to the path's duration.
     pub fn path_stays(&self) -> BTreeMap<&str, Vec<i64>> {
         let mut all: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
         for stays in self.applications.values() {

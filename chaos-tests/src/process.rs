@@ -71,7 +71,7 @@ pub struct Setup {
     pub advertise: Option<String>,
     /// A binary to run instead of this build, such as an earlier release.
     pub binary: Option<PathBuf>,
-    /// Whether the test can shift its clock and make its disk fail, through [`Server::faults`].
+    /// Whether the test can shift the server's clock and make its disk fail, through [`Server::faults`].
     pub faults: bool,
 }
 
@@ -87,7 +87,7 @@ impl Default for Setup {
             // Test machines have little free space. Full disks have their own tests.
             env: vec![
                 ("SOJOURN_LIMITS__DISK_FREE_MIN".into(), "1048576".into()),
-                // Keep the log in failure messages relevant.
+                // Failure messages include the log, so keep it free of noise.
                 ("SOJOURN_LOG".into(), "warn,openraft=error".into()),
             ],
         }
@@ -145,7 +145,7 @@ pub struct Server {
     running: Option<LiveProcess>,
     /// Kept across restarts, so that existing clients can reconnect.
     addresses: Addresses,
-    /// The node ID that it last printed.
+    /// The node ID that the server printed at its latest start.
     node: u64,
     stderr: Stderr,
     faults: Option<Faults>,
@@ -374,7 +374,7 @@ impl Server {
         self.running.as_ref().map(|r| r.child.id())
     }
 
-    /// Whether it was started and has not been stopped since.
+    /// Whether the test has started the server and not stopped it. Unlike [`Server::lives`], this does not notice a crash.
     pub fn runs(&self) -> bool {
         self.running.is_some()
     }
@@ -389,7 +389,7 @@ impl Server {
         Ok(())
     }
 
-    /// Sets the binary for its next start; `None` is the binary of this work tree.
+    /// Sets the binary for the server's next start. `None` means the build of the working tree.
     pub fn set_binary(&mut self, binary: Option<PathBuf>) {
         self.setup.binary = binary;
     }

@@ -59,10 +59,8 @@ pub async fn unary(
     grpc.unary(Request::new(message), path, AsIs).await
 }
 
-/// Calls a method of any shape with one message, and with this bearer token unless it is empty.
-///
-/// # Errors
-/// The server refused the call before its first response.
+/// Sends one message to a unary or streaming method, with a bearer token unless `token` is empty. Fails if the server rejects the
+/// call before its first response.
 pub async fn call_as(
     channel: Channel,
     method: &str,

@@ -1,4 +1,4 @@
-//! The only reader of `SOJOURN_LOAD`. The tests of crates that cannot depend on this one include the file by its path.
+//! Scales tests by `SOJOURN_LOAD`. Crates that cannot depend on this one include the file with `#[path]`.
 
 /// Multiplies a number of signals, faults or seeds by `SOJOURN_LOAD`, which defaults to 1.
 ///

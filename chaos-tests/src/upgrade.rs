@@ -1,4 +1,4 @@
-//! A rolling upgrade from the previous release under load, as `docs/operate.md` describes it, with one rollback.
+//! A rolling upgrade from the previous release under load, with one rollback. It follows the procedure in the manual.
 
 use crate::cli::{Cli, output};
 use crate::cluster::Cluster;
@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-/// Runs beside the load's own journey, so that both versions apply actions, their results and timers.
+/// A second journey for the load's signals, so that both releases have to replicate actions, action results and timers.
 const ACTIONS: &str = "
 journey: actions
 entry: [{ on: l.tick }]
@@ -56,7 +56,8 @@ pub async fn roll(cluster: &mut Cluster) -> Result<()> {
     let load = Load::start(client.clone(), plan);
 
     for place in 0..cluster.places() {
-        // Old and new nodes respond differently, and either kind may own the catalog.
+        // Every node must refuse to finish the upgrade early. Ask each, because old and new nodes handle the request differently,
+        // and either kind may own the catalog.
         for asked in 0..cluster.places() {
             finish_is_refused(&cluster.node(asked).commands()).await?;
         }

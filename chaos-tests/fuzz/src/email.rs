@@ -1,4 +1,4 @@
-//! The whole rendering of an email: Liquid, Markdown, the layout, the text part, tracked links and MIME.
+//! Fuzzes every step of rendering an email: Liquid, Markdown, the layout, the text part, tracked links and MIME.
 
 use sojourn_engine::actions::email::preview;
 use sojourn_engine::actions::email::template::{Recipient, Source};
@@ -7,7 +7,7 @@ use sojourn_journey::template::Syntax;
 use sojourn_journey::time::Time;
 use sojourn_journey::value::Value;
 
-/// A template, optionally followed by a line `===` and its layout. It is refused with a reason, or becomes a message.
+/// The input is a template, optionally followed by a line `===` and a layout. It must render or fail with a proper error.
 pub fn email(data: &[u8]) {
     let Some(text) = crate::text(data) else {
         return;

@@ -1,7 +1,7 @@
-//! The readers of Sojourn, each as one function of bytes that may be anything: texts of users, stored forms, frames of
-//! other nodes. Each must answer, and what it has read must be the same after writing it and reading it again.
+//! Fuzz targets for Sojourn's parsers of user input, stored data and frames from other nodes. Each target takes arbitrary bytes,
+//! and panics if the parser crashes or if a parsed value does not survive a round trip.
 //!
-//! A function panics when it does not; who feeds it (`libfuzzer/`, `tests/short.rs`) is not known here.
+//! Both `libfuzzer/` and `tests/short.rs` run these targets.
 
 mod email;
 mod token;
@@ -31,10 +31,9 @@ use sojourn_proto::{cluster as wire, v1};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// One function of bytes.
 pub type Target = fn(&[u8]);
 
-/// The targets, by the names of their files.
+/// Every target, with the name of its file in `libfuzzer/fuzz_targets`.
 pub const TARGETS: [(&str, Target); 11] = [
     ("language", language),
     ("expression", expression),
@@ -49,7 +48,7 @@ pub const TARGETS: [(&str, Target); 11] = [
     ("frames", frames),
 ];
 
-/// Longer texts are cut: what is looked for is found in short ones, and faster.
+/// Text input is truncated to this many bytes, because short inputs find the same bugs faster.
 const TEXT: usize = 16 << 10;
 
 fn text(data: &[u8]) -> Option<&str> {
@@ -63,7 +62,8 @@ fn customer() -> Customer {
     })
 }
 
-/// A journey: compiled with every problem located, or run for a while on a few signals of the types that it names.
+/// Compiles the input as a journey. Every error must have a line and a column. A journey that compiles is then run on a few
+/// signals of the types that it uses.
 pub fn language(data: &[u8]) {
     let Some(text) = text(data) else { return };
     match Journey::compile(text, &Known::default()) {
@@ -98,7 +98,7 @@ pub fn language(data: &[u8]) {
     }
 }
 
-/// An expression: refused, or with an answer, and its parts agree with the whole.
+/// Parses and evaluates the input as an expression. If a conjunction is true, each of its parts must be true too.
 pub fn expression(data: &[u8]) {
     let Some(source) = text(data) else { return };
     match Expression::parse(source) {
@@ -124,7 +124,7 @@ pub fn expression(data: &[u8]) {
     }
 }
 
-/// A template: refused, or rendered, or with the name of what is missing.
+/// Parses and renders the input as a template in both syntaxes. Text without placeholders must render unchanged.
 pub fn template(data: &[u8]) {
     let Some(source) = text(data) else { return };
     let parsed = [Syntax::Placeholders, Syntax::Liquid].map(|s| Template::parse_as(source, s));
@@ -143,7 +143,7 @@ pub fn template(data: &[u8]) {
     }
 }
 
-/// A request to a hook or write key: its content type on the first line, then its body.
+/// Parses a request to a hook or to the Segment API. The input's first line is the content type, and the rest is the body.
 pub fn hook(data: &[u8]) {
     let mut parts = data.splitn(2, |byte| *byte == b'\n');
     let content_type = String::from_utf8_lossy(parts.next().unwrap_or_default());
@@ -179,7 +179,7 @@ pub fn hook(data: &[u8]) {
     }
 }
 
-/// An import: the mapping, a line of dashes, and the file that it maps, read to its end.
+/// Reads every row of an import. The input is a mapping, a line `---`, and the file to import.
 pub fn mapping(data: &[u8]) {
     let Some(text) = text(data) else { return };
     let (mapping, rows) = text.split_once("\n---\n").unwrap_or((text, ""));
@@ -204,7 +204,8 @@ pub fn mapping(data: &[u8]) {
     }
 }
 
-/// An uploaded file of any format, read with the proposed mapping. Every activity gets a valid type of its own.
+/// Reads the input as an uploaded event log, with the suggested column mapping. Each activity must get a distinct, valid signal
+/// type.
 pub fn upload(data: &[u8]) {
     for name in ["log.csv", "log.json"] {
         let mapping = v1::EventLogMapping {
@@ -227,12 +228,12 @@ pub fn upload(data: &[u8]) {
     }
 }
 
-/// An event log in XES or OCEL: refused with the line, or read; what was made of it is read again as the same log.
+/// Reads the input as an XES or OCEL event log, and checks that repeated round trips leave it unchanged.
 pub fn logs(data: &[u8]) {
     let data = data.get(..TEXT).unwrap_or(data);
     for format in [LogFormat::Xes, LogFormat::OcelJson, LogFormat::OcelXml] {
         let once = written(format, &events(format == LogFormat::Xes, data));
-        // values that say nothing and repeated events are gone now
+        // The first round trips may drop empty values and duplicate events, so only the later ones are compared.
         let twice = written(format, &events(format == LogFormat::Xes, &once));
         let again = written(format, &events(format == LogFormat::Xes, &twice));
         assert_eq!(
@@ -242,7 +243,7 @@ pub fn logs(data: &[u8]) {
     }
 }
 
-/// The events up to the first that cannot be read; of OCEL, those of the type with most objects.
+/// Reads events until the first error. In an OCEL log, the most common object type is used as the customer.
 fn events(xes: bool, log: &[u8]) -> Vec<Event> {
     if xes {
         let mut log = Xes::new(log);
@@ -273,7 +274,7 @@ fn written(format: LogFormat, events: &[Event]) -> Vec<u8> {
     log.finish().expect("memory can be written")
 }
 
-/// Something stored; the first byte says what.
+/// Decodes one of the storage formats, which the first byte selects. Decoded data must survive a round trip.
 pub fn stored(data: &[u8]) {
     let Some((which, rest)) = data.split_first() else {
         return;
@@ -329,10 +330,10 @@ pub fn stored(data: &[u8]) {
     }
 }
 
-/// A frame of another node.
+/// Decodes the input as a frame from another node.
 pub fn frames(data: &[u8]) {
     if let Ok(frame) = wire::Frame::decode(data) {
-        // refused with a reason, or understood
+        // An error is fine; only a panic is a failure.
         drop(sojourn_cluster::understand(2, &frame));
     }
 }

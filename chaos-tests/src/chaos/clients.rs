@@ -298,7 +298,7 @@ struct Worker {
     shared: Arc<Shared>,
     which: usize,
     chance: StdRng,
-    /// Its customers, and how many signals each was sent.
+    /// This worker's customers, each with the number of signals created for them so far.
     own: Vec<(usize, u64)>,
 }
 
@@ -342,7 +342,7 @@ impl Worker {
             .source(SOURCE)
             .customer(who.name, who.value)
             .data_bytes(format!("{{\"n\":{count},\"text\":\"größer\"}}"));
-        // Many signals share one event time.
+        // Give a third of the signals the same event time, to exercise ties.
         if self.chance.random_ratio(1, 3)
             && let Ok(time) = jiff::Timestamp::from_second(1_700_000_000)
         {

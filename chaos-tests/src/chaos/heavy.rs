@@ -125,7 +125,7 @@ impl Nemesis {
             )
         } else {
             faults.sync_fails(true)?;
-            // The Raft log names the operation, whereas the history store reports the OS error.
+            // A failure in the Raft log mentions "sync", whereas one in the history store has only the OS error text.
             (self.named(place), &["sync", "Input/output error"])
         };
         let ended = self.cluster.ended(place).await;

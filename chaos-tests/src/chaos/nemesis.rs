@@ -46,14 +46,14 @@ pub fn brief(error: &anyhow::Error) -> String {
 /// A fault that was injected.
 #[derive(Clone, Debug)]
 pub struct Injected {
-    /// Its start, relative to the start of the run.
+    /// When the fault started, relative to the start of the run.
     pub at: Duration,
-    /// Its duration, including the repair.
+    /// How long the fault lasted, including the repair.
     pub took: Duration,
     pub kind: Kind,
-    /// A description of its target and parameters.
+    /// The fault's target and parameters, for the report.
     pub what: String,
-    /// A description of its result.
+    /// The fault's result, for the report.
     pub came: String,
 }
 
@@ -381,7 +381,7 @@ impl Nemesis {
             let given = client.cluster_transfer(shard.shard, to, "nemesis").await;
             let came = match given {
                 Ok(given) => format!("node {} owns it", given.owner),
-                // This is expected while faults are injected.
+                // A transfer may be refused while other faults are active.
                 Err(error) => format!("refused: {error}"),
             };
             anyhow::Ok((format!("shard {} to node {to}", shard.shard), came))

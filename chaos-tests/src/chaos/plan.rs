@@ -119,7 +119,7 @@ impl Kind {
     }
 }
 
-/// The faults that can be added to another one.
+/// The faults that can be injected while another fault is active.
 const BESIDE: [Kind; 5] = [
     Kind::Kill,
     Kind::Standstill,

@@ -13,7 +13,7 @@ pub async fn acknowledged_is_never_lost(client: &Client, receipts: &[Receipt]) -
             );
         };
         if given.no_match {
-            // Such a signal is counted, but not stored.
+            // A signal that matches no customer is not stored, so its receipt cannot be fetched.
             continue;
         }
         let kept = client

@@ -61,7 +61,7 @@ pub fn acted(
     }
     let mut arrived: BTreeMap<u64, &Got> = BTreeMap::new();
     for one in got {
-        // A key consists of the execution, the event number and the action's index.
+        // An idempotency key has the form `EXECUTION.EVENT_NUMBER.ACTION_INDEX`.
         let Some(rest) = one.key.strip_prefix(&format!("{execution}.")) else {
             continue;
         };
@@ -94,7 +94,7 @@ pub fn acted(
         );
     }
     for number in done {
-        // Log actions have no receiver.
+        // Only webhooks must have arrived. Other actions, such as `log`, send nothing.
         if actions.contains_key(&number) {
             ensure!(
                 arrived.contains_key(&number),

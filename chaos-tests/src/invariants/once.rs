@@ -39,7 +39,7 @@ pub fn once(customer: &Identifier, entries: &[TimelineEntry]) -> Result<()> {
         }
         for part in &entry.parts {
             for event in &part.events {
-                // An event without an execution explains why none was started.
+                // An event without an execution records a refused entry, and is not part of any sequence.
                 if part.execution.is_empty() {
                     continue;
                 }

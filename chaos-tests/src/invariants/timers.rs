@@ -11,12 +11,11 @@ use std::collections::BTreeMap;
 /// A timer that fired. Times are in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fired {
-    /// Its place in the journey.
+    /// The timer's path in the journey definition, such as `stage/open/transition/1`.
     pub place: String,
     /// The visit number, or 0 for a timer of the whole execution.
     pub visit: u32,
     pub round: u32,
-    /// When it was due.
     pub due: i64,
     /// When it fired.
     pub at: i64,
@@ -89,7 +88,7 @@ pub fn timers(customer: &Identifier, entries: &[TimelineEntry], now: i64) -> Res
             let done = fired
                 .iter()
                 .any(|f| (f.visit, f.place.clone(), f.round) == *key);
-            // A later round supersedes this one, and is checked separately.
+            // If a repeating timer has been rearmed, only its latest round can still be outstanding.
             let newer = armed
                 .keys()
                 .any(|(v, p, r)| (v, p) == (&key.0, &key.1) && *r > key.2);

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use std::path::Path;
 
 impl Addresses {
-    /// Picks free ports before the server starts, like those in a unit file.
+    /// Picks free ports in advance, for tests that must know a server's addresses before it starts.
     pub fn fixed() -> Result<Addresses> {
         let any = Addresses::free().grpc;
         let taken = [(); 3].map(|()| std::net::TcpListener::bind(any));

@@ -13,13 +13,13 @@ const LISTS: u64 = 3;
 /// A client that makes one call at a time.
 #[derive(Default)]
 pub(super) struct Client {
-    /// The call in flight, its node and that node's incarnation.
+    /// The call in flight, the node that it went to, and that node's incarnation ([`Node::life`]) at the time.
     calling: Option<(Calling, NodeId, Option<u64>)>,
     /// The earliest time of its next call.
     rests_until: u64,
 }
 
-/// The number of a call in flight.
+/// The index of a call in flight, among the recorded calls to lists or to shards.
 #[derive(Clone, Copy)]
 enum Calling {
     List(usize),

@@ -1,4 +1,5 @@
-//! The nodes' clocks: a minority of them jump in either direction, and each node's real [`Trust`] decides what to believe.
+//! Simulated system clocks. A minority of them jump forwards or backwards, and the production [`Trust`] logic must detect that by
+//! comparing clocks between nodes.
 
 use super::shards::replica::EPOCH;
 use super::{STEP, Simulation};
@@ -14,14 +15,14 @@ use tokio::sync::watch;
 const COMPARE_EVERY: u64 = 20 * STEP;
 /// The sizes of jumps, in milliseconds.
 const JUMPS: [i64; 6] = [300, 1_500, 6_000, 60_000, 3_600_000, 30 * 86_400_000];
-/// How far a clock that still counts as agreeing can move a confirmed time, in microseconds.
+/// The largest error that a clock jump can cause without the comparison between nodes detecting it, in microseconds.
 pub(super) const UNDETECTABLE: i64 = TOLERANCE.0 + 2 * NEGLIGIBLE.0;
 
 /// The clocks of one machine. Its monotonic clock is the simulated time.
 pub struct NodeClock {
-    /// How far the system clock is always ahead, in microseconds.
+    /// The system clock's constant offset from true time, in microseconds.
     skew: i64,
-    /// How far it has jumped on top of that, and until when.
+    /// The size of the current clock jump, which is added to `skew`, and the simulated time at which it ends.
     jump: Mutex<(i64, u64)>,
     trust: Mutex<Trust>,
     confirmed: watch::Sender<bool>,
@@ -56,18 +57,18 @@ impl NodeClock {
         Reading { system, steady }
     }
 
-    /// The node's time, and whether it is confirmed.
+    /// The node's corrected time, and whether the node currently trusts it.
     pub fn time(&self, now: u64) -> (Time, bool) {
         let trust = self.trust.lock();
         (self.read(now).time(trust.offset()), trust.is_confirmed())
     }
 
-    /// Receives whether the time is confirmed.
+    /// Subscribes to changes in whether the node trusts its time.
     pub fn confirmed(&self) -> watch::Receiver<bool> {
         self.confirmed.subscribe()
     }
 
-    /// Starts a new process: in the same boot, after a reboot, or without its file.
+    /// Simulates one of three restarts at random: of the process alone, of the whole machine, or with the saved clock state lost.
     pub(super) fn restart(&self, now: u64, dice: &mut Dice) {
         let saved = *self.remembered.lock();
         let rebooted = Remembered {
@@ -125,8 +126,8 @@ impl Simulation {
         }
     }
 
-    /// Has each node compare its clocks with those that it can reach, and checks every confirmed time against the true one.
-    /// A time that is behind matters too, because the timers that it arms fire early.
+    /// Makes each node compare its clock with its reachable peers, and checks every trusted time against the true time. A slow
+    /// clock is a violation too, because timers armed with it would fire early.
     pub(super) fn compare_clocks(&self) {
         let now = self.now;
         if self.plan.clock_jumps == 0 || !now.is_multiple_of(COMPARE_EVERY) {

@@ -1,5 +1,5 @@
-//! Checks the election rule in an otherwise healthy cluster: owners stay while they are slow, and are replaced when they are
-//! gone.
+//! Checks that elections happen only when needed. An owner must keep its groups during a brief freeze or when all disks are slow,
+//! and must be replaced promptly when it fails.
 
 use super::nemesis::SHORT_FREEZE;
 use super::net::Wires;
@@ -74,7 +74,7 @@ impl Simulation {
         Ok(())
     }
 
-    /// Applies the seed's fault to a node. Returns its name, and the seconds that the others have to take over.
+    /// Injects the fault that the seed selects. Returns the fault's name, and how many seconds the other nodes have to take over.
     fn disable(&mut self, victim: NodeId) -> Result<(&'static str, u64)> {
         let node = self.nodes.get_mut(&victim).context("no such node")?;
         Ok(match self.plan.seed % 7 {

@@ -146,7 +146,7 @@ fn numbers<const N: usize>(bytes: &[u8]) -> Option<[u64; N]> {
 
 struct ListCut {
     at: Position,
-    /// A chunk for each list and one for the hash chain, which are taken from the end.
+    /// The checkpoint's remaining chunks, in reverse order: one for each list, and one for the hash chain.
     chunks: Vec<Vec<u8>>,
     state: Arc<Mutex<State>>,
     chronicle: Arc<Chronicle>,

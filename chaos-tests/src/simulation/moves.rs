@@ -21,8 +21,9 @@ pub(super) struct Moves {
     under_way: BTreeMap<GroupId, Move>,
     /// The node that has lost its disk.
     lost: Option<NodeId>,
-    /// The groups that have had an owner. Until then, voters that have voted but have no entry cannot proceed without the first
-    /// candidate. Real nodes create each group with a single voter.
+    /// The groups that have elected their first owner. No disk is destroyed until all have, because voters that have voted but
+    /// have no log entry yet cannot proceed without the first candidate. Real nodes avoid this by creating each group with a
+    /// single voter.
     begun: BTreeSet<GroupId>,
 }
 
@@ -35,7 +36,7 @@ struct Move {
     ready: Arc<Mutex<bool>>,
     /// Whether a linearizable read has confirmed that the change is committed.
     confirmed: Arc<Mutex<bool>>,
-    /// The node and incarnation that run the current step, and whether it has finished.
+    /// The node that is running the current step, its incarnation, and a flag that is set when the step finishes.
     asked: Option<(NodeId, Option<u64>, Arc<Mutex<bool>>)>,
     look_at: u64,
 }
@@ -191,7 +192,8 @@ impl Simulation {
         false
     }
 
-    /// Makes former members delete their replicas, once the owner has confirmed the change. Returns whether it has.
+    /// Confirms with the owner that the change is committed, then makes former members delete their replicas. Returns `false`
+    /// while the confirmation is pending.
     fn let_go(&mut self, group: GroupId, change: &mut Move, owner: NodeId) -> bool {
         let Some(node) = self.nodes.get(&owner) else {
             return false;

@@ -31,7 +31,7 @@ impl Simulation {
         1 + self.dice.below(self.plan.nodes)
     }
 
-    /// Crashes a node if it is running, and has it restarted a little later.
+    /// Crashes a node if it is running, and schedules its restart.
     pub(super) fn cut_power(&mut self, id: NodeId, kind: &'static str) {
         if let Some(node) = self.nodes.get_mut(&id).filter(|node| node.runs()) {
             node.crash(&mut self.dice);

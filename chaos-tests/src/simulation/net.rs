@@ -108,7 +108,7 @@ struct State {
     cut: BTreeSet<(NodeId, NodeId)>,
     /// Calls that are dropped: (caller, callee). Responses to calls in the other direction pass.
     blocked: BTreeSet<(NodeId, NodeId)>,
-    /// The node whose appends are dropped.
+    /// The node whose outgoing Raft append requests are dropped.
     stuck: Option<NodeId>,
     ports: BTreeMap<NodeId, Port>,
     /// Keyed by arrival time and sequence number.
@@ -192,7 +192,7 @@ impl Net {
         state.blocked = blocked;
     }
 
-    /// Drops a node's appends and nothing else, as if its leaders were stuck.
+    /// Drops only a node's outgoing Raft append requests, so that it looks alive but replicates nothing.
     pub fn set_stuck(&self, node: Option<NodeId>) {
         self.state.lock().stuck = node;
     }
@@ -232,7 +232,7 @@ impl Net {
             );
             if state.cut.contains(&direction) || (is_call && state.blocked.contains(&direction)) {
                 state.lost += 1;
-                // A stream never loses a single message, but breaks entirely.
+                // As with TCP, a snapshot stream cannot lose a single message. The whole stream breaks instead.
                 if let Some((id, _)) = envelope.message.on_stream() {
                     state.break_streams_at(id);
                 }

@@ -25,11 +25,11 @@ use tokio::time::Instant;
 /// A node's membership in a group.
 #[derive(Clone, Debug)]
 pub enum Part {
-    /// It is one of these founding voters.
+    /// The node is one of these founding voters.
     Begins(Vec<NodeId>),
-    /// It was added later.
+    /// The node was added to an existing group.
     Joins,
-    /// It was removed, and must delete its replica.
+    /// The node was removed, and must delete its replica.
     Leaves,
 }
 
@@ -75,7 +75,7 @@ impl Replica {
 }
 
 thread_local! {
-    /// The node that is running on this thread, with its start as a simulated time and on its own clock.
+    /// The node that is running on this thread, and when it started, both in simulated time and on its runtime's clock.
     static RUNNING: Cell<Option<(NodeId, u64, Instant)>> = const { Cell::new(None) };
 }
 
@@ -114,16 +114,15 @@ pub struct Node {
     /// The disk that stores the shards' history.
     history: Arc<Memory>,
     common: Option<Common>,
-    /// Its system clock, and the time that it trusts.
     pub clocks: Arc<NodeClock>,
-    /// Its assigned groups. This stands in for the catalog's layout.
+    /// The groups assigned to this node. This stands in for the catalog's layout.
     pub parts: BTreeMap<GroupId, Part>,
-    /// The groups whose replicas it has finished deleting.
+    /// The groups whose replicas this node has finished deleting.
     forgotten: Arc<Mutex<BTreeSet<GroupId>>>,
     run: Option<Run>,
-    /// The extra time that each write of its log takes.
+    /// The extra latency of each log write.
     write_delay: Arc<Mutex<Duration>>,
-    /// How many times it has been started.
+    /// How many times the node has been started.
     lives: u64,
     pub paused_until: Option<u64>,
 }
@@ -157,7 +156,7 @@ impl Node {
         }
     }
 
-    /// Whether it has found that it cannot serve as an owner.
+    /// Whether the node considers itself unfit to own groups, for example because its disk is slow.
     pub fn is_impaired(&self) -> bool {
         self.run
             .as_ref()
@@ -188,7 +187,7 @@ impl Node {
             checkpoints: self.checkpoints.clone(),
             executor: running.clone(),
         };
-        // A decision is several times larger than an append.
+        // Scale the byte limits up for shards, whose log entries are several times larger than those of lists.
         let scale = if self.common.is_some() { 6 } else { 1 };
         let cfg = HostConfig {
             node: self.id,
@@ -239,7 +238,7 @@ impl Node {
         self.begin_part(id, false);
     }
 
-    /// `again` means that the replica has closed itself and is being reopened.
+    /// Implements [`Node::take_part`]. `again` is set when reopening a replica that has closed itself.
     fn begin_part(&mut self, id: GroupId, again: bool) {
         let Some(run) = &self.run else {
             return;
@@ -254,7 +253,7 @@ impl Node {
         if matches!(part, Part::Leaves) {
             self.chronicles.remove(&id);
             let forgotten = self.forgotten.clone();
-            // A restart repeats the deletion, so it is unfinished again.
+            // A restarted node repeats the deletion, and must not rejoin the group until that has finished.
             forgotten.lock().remove(&id);
             run.runtime.spawn(async move {
                 if let Some(ReplicaState::Shard(_, lead)) =
@@ -263,7 +262,8 @@ impl Node {
                     lead.stop.cancel();
                 }
                 if let Some(shards) = shards {
-                    // As on a real node, mark the group first, then delete its history, and then the rest.
+                    // Use the same order as a real node: mark the replica as deleted, delete its history, then its log and
+                    // checkpoints.
                     while host.mark_forgotten(id).await.is_err() || shards.forget(id).is_err() {
                         tokio::time::sleep(Duration::from_millis(50)).await;
                     }

@@ -12,11 +12,11 @@ const HAND_OVER_EVERY: u64 = 1_000_000;
 const TRANSFER_WITHIN: Duration = Duration::from_secs(5);
 /// How long the other nodes have to take over, in microseconds.
 const TAKEN_OVER_WITHIN: u64 = 12_000_000;
-/// How long they must then keep every group, in microseconds.
+/// How long the other nodes must own every group without interruption after taking over, in microseconds.
 const STABLE_FOR: u64 = 3_000_000;
 
 impl Simulation {
-    /// Has impaired nodes hand over their groups, as a real node's leader balancer does.
+    /// Makes nodes that are unfit to be owners hand over their groups, as a real node's leader balancer does.
     pub(super) fn hand_over_if_impaired(&self) {
         if !self.now.is_multiple_of(HAND_OVER_EVERY) {
             return;

@@ -32,56 +32,57 @@ pub struct Plan {
     pub calm: u64,
     /// The minimum running time after the faults, in which background work must proceed without being prompted by clients.
     pub quiet: u64,
-    /// Clients, each with one call at a time.
+    /// The number of clients. Each makes one call at a time.
     pub clients: u64,
     /// The network conditions during the fault phase.
     pub wires: Wires,
-    /// Power cuts of one node.
+    /// How often a node loses power.
     pub crashes: Rate,
-    /// A node is paused, as if by SIGSTOP.
+    /// How often a node is paused, as if by SIGSTOP.
     pub stands: Rate,
-    /// A node is paused too briefly to lose its groups.
+    /// How often a node is paused too briefly to cause an election.
     pub freezes: Rate,
-    /// One disk, or every disk, is slow for a while.
+    /// How often one disk, or every disk, becomes slow for a while.
     pub slow_disks: Rate,
-    /// The network is partitioned.
+    /// How often the network is partitioned.
     pub cuts: Rate,
-    /// A log write fails, which stops the node.
+    /// How often a log write fails, which stops the node.
     pub disks: Rate,
-    /// The checkpoint store fails for a while.
+    /// How often a checkpoint store fails for a while.
     pub stores: Rate,
-    /// Leaderships are handed over.
+    /// How often an owner is asked to hand over a group.
     pub transfers: Rate,
-    /// A voter is replaced by a spare node.
+    /// How often a voter is replaced by a spare node.
     pub moves: Rate,
-    /// A node loses its disk, and others take its place.
+    /// How soon a node loses its disk and is replaced. This happens at most once.
     pub losses: Rate,
     /// The maximum latency of a log write, in microseconds.
     pub write_takes: u64,
-    /// A history write fails, which stops the node. This field and the following ones apply only to shards.
+    /// How often a history write fails, which stops the node. This field and the following ones apply only to shards.
     pub histories: Rate,
     /// The maximum clock skew, in microseconds.
     pub skew: i64,
-    /// A node's clock jumps ahead or back.
+    /// How often a node's clock jumps forwards or backwards.
     pub clock_jumps: Rate,
     /// How long an owner waits for an entry to be committed.
     pub deadline: u64,
     /// One in this many new inputs is an operator command, or none if it is 0.
     pub commands: u64,
-    /// A version of the journey is published.
+    /// How often a version of the journey is published.
     pub publishes: Rate,
-    /// A shard is backed up and restored.
+    /// How often a shard is backed up and restored.
     pub backups: Rate,
-    /// A client sends a signal with linked identifiers, or merges or unlinks customers.
+    /// How often a client sends a signal with linked identifiers, or merges or unlinks customers.
     pub merges: Rate,
-    /// An operator starts a batch on the executions of those customers.
+    /// How often an operator starts a batch. This has no effect unless `merges` is on too.
     pub batches: Rate,
-    /// A client of the workspace with audiences sends a signal, merges customers or saves an audience. No seed draws this.
+    /// How often a client of the audience workload sends a signal, merges customers or edits an audience. This is 0 for every
+    /// seed, and must be set explicitly.
     pub audiences: Rate,
 }
 
 impl Plan {
-    /// A seed's plan for lists.
+    /// Derives the plan for a simulation of append-only lists.
     pub fn of(seed: u64) -> Plan {
         let dice = &mut Dice::new(seed ^ 0x5eed);
         let mut rate = |often: u64| match dice.below(5) {
@@ -148,7 +149,7 @@ impl Plan {
         }
     }
 
-    /// A seed's plan for shards.
+    /// Derives the plan for a simulation of the engine's shards.
     pub fn of_shards(seed: u64) -> Plan {
         let plan = Plan::of(seed);
         let dice = &mut Dice::new(seed ^ 0x5eed_5eed);

@@ -1,4 +1,4 @@
-//! Helpers that several areas use.
+//! Helpers shared by the end-to-end tests.
 
 pub mod certificates;
 pub mod disk_search;
@@ -19,19 +19,17 @@ use sojourn_client::{Client, Identifier, Outcome, Paths, Read, Receipt, Signal};
 use std::io::Write;
 use std::time::Duration;
 
-/// A customer of a story.
 pub fn customer(name: &str) -> Identifier {
     Identifier::new("id", name)
 }
 
-/// A signal of a customer, with the id that the story gives it.
 pub fn signal(kind: &str, customer: &Identifier, id: &str) -> Signal {
     Signal::with_id(kind, id)
         .source("story")
         .customer(&customer.name, &customer.value)
 }
 
-/// Sends a signal and gives its receipt.
+/// Sends a signal, and fails unless it gets a receipt.
 pub async fn send(client: &Client, signal: Signal) -> Result<Receipt> {
     let id = signal.signal_id().to_owned();
     match client.send(signal).await? {
@@ -41,7 +39,7 @@ pub async fn send(client: &Client, signal: Signal) -> Result<Receipt> {
     }
 }
 
-/// Publishes a journey and makes sure that every shard decides with it.
+/// Publishes a journey, and fails unless it is live on every shard.
 pub async fn publish(client: &Client, text: &str) -> Result<()> {
     let published = client.publish(text, "story").await;
     let published = published.with_context(|| format!("publishing through {}", client.server()))?;
@@ -57,7 +55,7 @@ pub async fn execution(client: &Client, who: &Identifier, journey: &str) -> Resu
     answer.execution.context("the answer has no execution")
 }
 
-/// Waits until the latest execution of a customer is as wanted.
+/// Waits until the customer's latest execution satisfies `wanted`. `what` describes the condition in the timeout error.
 pub async fn until_execution(
     client: &Client,
     who: &Identifier,
@@ -80,18 +78,18 @@ pub async fn until_execution(
     waited.with_context(|| format!("the last that was seen: {last:#?}"))
 }
 
-/// That a text holds these words.
+/// Fails unless `text` contains `words`.
 pub fn says(text: &str, words: &str) -> Result<()> {
     anyhow::ensure!(text.contains(words), "expected {words:?} in: {text}");
     Ok(())
 }
 
-/// Now, in microseconds.
+/// The current time, in microseconds since 1970.
 pub fn now() -> i64 {
     jiff::Timestamp::now().as_microsecond()
 }
 
-/// That the server still serves: its process lives, and its health service says so.
+/// Checks that the server's process is alive and that its gRPC health checks pass.
 pub async fn healthy(server: &mut Server) -> Result<()> {
     if !server.lives() {
         bail!("the server has ended; it printed:\n{}", server.stderr());
@@ -117,13 +115,14 @@ pub async fn healthy(server: &mut Server) -> Result<()> {
     Ok(())
 }
 
-/// Says that a story did not run, and why. Not with `eprintln!`: the harness keeps to itself what a test that passes prints.
+/// Reports that a test was skipped. This writes to stderr directly, because the test runner hides a passing test's `eprintln!`
+/// output.
 pub fn skipped(story: &str, why: &str) {
-    // a closed standard error is no reason to fail
+    // A closed stderr must not fail the test.
     let _ = writeln!(std::io::stderr(), "skipped: {story}: {why}");
 }
 
-/// How often customers were in each stage of a journey, and what happened there.
+/// Returns the detailed `activities` path report for a journey's stages.
 pub async fn happened(client: &Client, journey: &str) -> Result<serde_json::Value> {
     let paths = Paths::Stages {
         journey,

@@ -240,7 +240,7 @@ fn run(args: &Args, first: u64) -> anyhow::Result<Bad> {
                         again => {
                             let again = again.map(|a| a.seen);
                             words.push(format!("first {:?}, then {again:?}", ended.seen));
-                            // Any other failure is more serious.
+                            // Report nondeterminism only if the run had no other failure, since all others are more serious.
                             if bad == Bad::Not {
                                 bad = Bad::Replay;
                             }

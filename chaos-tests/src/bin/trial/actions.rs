@@ -52,7 +52,8 @@ pub async fn run(args: &Args) -> Result<bool> {
     let count = args.actions;
     let mut chance = chance::chance("actions")?;
     let (mut sent, mut interruptions) = (0, 0);
-    // Each kill gets its own share of the webhooks and waits for some of them, so that a fast machine cannot finish first.
+    // Send the webhooks in one round per kill, and kill the owner partway through each round. Otherwise, a fast machine could
+    // deliver all of them before the first kill.
     for round in 1..=args.kills {
         let customers = sent..count * round / args.kills;
         let kill_after = sent + chance.random_range(0..=customers.len() / 2);

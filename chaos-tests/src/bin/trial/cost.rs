@@ -1,7 +1,7 @@
-//! Measures what linked identifiers and tokens add to the CPU cost of a signal.
+//! Measures how much linked identifiers and token authentication add to the CPU cost of a signal.
 //!
-//! Each configuration has its own node. Their rounds alternate, and each ratio is the median over the rounds, so a change in
-//! the machine's speed affects all of them alike.
+//! Each configuration has its own node. The nodes take turns, and each ratio is the median over all rounds, so a change in the
+//! machine's speed affects all configurations equally.
 
 use crate::machine::{cpu, quartiles, say};
 use anyhow::{Context, Result, ensure};
@@ -118,7 +118,8 @@ impl Subject {
     }
 }
 
-/// The microseconds of CPU per signal in each round, for the other build if there is one, and then for each configuration.
+/// Returns each configuration's name and its CPU cost per signal in each round, in microseconds. The `--against` build, if any,
+/// comes first.
 pub async fn measure(args: &Args) -> Result<Vec<(&'static str, Vec<f64>)>> {
     ensure!(args.rounds > 0 && args.signals > 0, "nothing to measure");
     let start = |name| Subject::start(name, args.cluster.setup());

@@ -90,7 +90,8 @@ async fn send(client: &Client, customers: std::ops::Range<u64>) -> Result<()> {
     pending.try_buffer_unordered(1_024).try_collect().await
 }
 
-/// The cards that need only the types and times of signals, and those that also need their data.
+/// Returns the dashboard's cards in two groups. The first reads only the types and times of signals; the second also reads their
+/// data.
 fn cards() -> [Vec<wire::PathReportRequest>; 2] {
     let card = |report: &str, config: Value| wire::PathReportRequest {
         report: report.to_owned(),

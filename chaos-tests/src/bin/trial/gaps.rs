@@ -105,7 +105,7 @@ pub async fn run(args: &Args) -> Result<bool> {
 pub struct Killed {
     /// The median and the maximum, over all kills, of the longest gap in service.
     pub gap: (Duration, Duration),
-    /// Signals without a receipt.
+    /// The number of signals that got no receipt.
     pub failed: usize,
 }
 

@@ -49,7 +49,7 @@ pub async fn run(args: &Args) -> Result<bool> {
         args.cluster.shards,
         load()?
     ))?;
-    // Wake the same customers in turn, with new signal IDs.
+    // Keep sending to the customers created above. The high `rounds_before` gives these signals unused IDs.
     let plan = Plan {
         pace: Pace::Rate(rate),
         customers: args.executions,

@@ -1,4 +1,4 @@
-//! The loads that trials send.
+//! Helpers that send signals during benchmarks.
 
 use anyhow::Result;
 use futures::{TryStreamExt, stream};

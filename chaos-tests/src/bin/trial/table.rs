@@ -111,7 +111,7 @@ enum Part {
 }
 
 impl Args {
-    /// How to start this build, and then the other one if there is one.
+    /// The server setups to measure: this build, followed by the `--against` build if there is one.
     fn builds(&self) -> Vec<Setup> {
         let other = self.against.clone().map(|binary| Setup {
             binary: Some(binary),
@@ -138,7 +138,7 @@ impl Args {
     }
 }
 
-/// Names a cluster at the start of a row.
+/// Formats a cluster size for a row's label.
 fn size(nodes: usize) -> String {
     match nodes {
         1 => "1 node".to_owned(),
@@ -146,11 +146,11 @@ fn size(nodes: usize) -> String {
     }
 }
 
-/// The table, which is printed as it grows.
+/// The Markdown table of results. Each row is printed as soon as it is added.
 #[derive(Default)]
 struct Page(String);
 
-/// What a row's value, or its ratio to the other build, should be.
+/// The performance target for a row's value, or for its ratio to the `--against` build.
 #[derive(Clone, Copy)]
 enum Target {
     None,
@@ -163,7 +163,7 @@ impl Target {
     /// No worse than the other build, allowing for noise.
     const NO_WORSE: Target = Target::RatioAtMost(1.05);
 
-    /// Keeps a target that applies only to a single node.
+    /// Returns this target for a single node, and no target for a larger cluster.
     fn if_single(self, nodes: usize) -> Target {
         if nodes == 1 { self } else { Target::None }
     }
@@ -175,7 +175,7 @@ impl Page {
         machine::say(format_args!("{line}"))
     }
 
-    /// Adds a measurement, with this build's value and perhaps the other's.
+    /// Adds a row. `values` has this build's result, followed by that of the `--against` build if there is one.
     fn row(&mut self, what: &str, values: &[f64], target: Target) -> Result<()> {
         let (ours, theirs) = (values.first().copied(), values.get(1).copied());
         let ratio = ours.zip(theirs).map(|(ours, theirs)| ours / theirs);

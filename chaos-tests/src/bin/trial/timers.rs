@@ -148,10 +148,10 @@ async fn fired(
     })
 }
 
-/// Many timers that fired together.
+/// The measurements taken while many timers fired together.
 pub struct Burst {
     pub took: Duration,
-    /// The p50 and p99 latency of signals meanwhile.
+    /// The p50 and p99 latency of signals during the burst.
     pub latency: (Duration, Duration),
     /// The p50 and p99 latency just before the burst.
     pub calm: (Duration, Duration),

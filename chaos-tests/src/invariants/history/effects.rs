@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub fn check(history: &History, finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
-    // A key consists of the execution, the event number and the action's index.
+    // An idempotency key has the form `EXECUTION.EVENT_NUMBER.ACTION_INDEX`.
     let mut arrived: BTreeMap<&str, Vec<Got>> = BTreeMap::new();
     for got in &finals.got {
         let execution = got.key.split('.').next().unwrap_or_default();
@@ -68,14 +68,14 @@ mod tests {
         let cases: [(&str, Change, usize); 8] = [
             ("done", |_| (), 0),
             ("twice, the same", |f| f.got.push(f.got[0].clone()), 0),
-            // The action is still marked as done.
+            // The timeline says that the webhook was delivered, but the receiver never got it.
             ("never arrived", |f| f.got.clear(), 1),
             (
                 "never settled",
                 |f| drop_event(f, |w| matches!(w, What::Settled(_))),
                 1,
             ),
-            // The webhook arrived anyway, and its result refers to no action.
+            // The receiver got a webhook for which the timeline has no action.
             (
                 "never owed",
                 |f| drop_event(f, |w| matches!(w, What::Action(_))),

@@ -18,7 +18,7 @@ pub struct Sample {
     pub ignored: u64,
 }
 
-/// Reports the processes that ever saw two owners, or that ignored decisions after `calm`.
+/// Reports the processes that ever saw two owners, or that ignored decisions after the faults ended at `calm`.
 pub fn check(samples: &[Sample], calm: u64) -> Vec<String> {
     let mut broken = Vec::new();
     let mut of: BTreeMap<(usize, u32), Vec<&Sample>> = BTreeMap::new();

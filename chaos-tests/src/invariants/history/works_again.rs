@@ -3,7 +3,7 @@
 
 use crate::history::{Answer, History};
 
-/// Reports the calls that started after `calm` and failed.
+/// Reports the calls that failed although they started after the cluster had recovered, at `calm`.
 pub fn check(history: &History, calm: u64) -> Vec<String> {
     let mut broken = Vec::new();
     let sent = history

@@ -1,5 +1,9 @@
-//! Memberships equal their conditions, evaluated from scratch on the signals in history, and counts equal the members.
-//! Notices are true, alternate and are processed once, and journeys start only through them and within their ceilings.
+//! **Audiences are accurate.** Each membership matches its condition, re-evaluated from the signals in history, and each count
+//! matches the members.
+//!
+//! A *notice* is the internal signal that says that a customer joined or left an audience. Notices must be true, alternate
+//! between joining and leaving, and be processed once. Only notices and dates may start executions, and notices must respect
+//! `per_day`.
 
 use sojourn_journey::audience::{Key, notice_of};
 use sojourn_journey::customer::Customer;
@@ -8,7 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::RangeInclusive;
 
-/// Covers a count's slot, and the time between catching up and deciding.
+/// The tolerance when a condition is compared with the engine's result. The engine counts signals in time buckets, and evaluates
+/// memberships slightly before the time of its decision.
 const SLACK: Span = Span(100_000);
 /// The type of the signals that have an amount.
 pub const ORDER: &str = "app.order";
@@ -16,7 +21,7 @@ pub const ORDER: &str = "app.order";
 /// A condition that this module can evaluate by itself. Periods are in seconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Condition {
-    /// The plan is known, and is not this one.
+    /// The customer's `plan` attribute is set, and differs from this value.
     PlanIsNot(&'static str),
     /// No signal of this type occurred in the period.
     Absent(&'static str, i64),
@@ -39,16 +44,16 @@ impl fmt::Display for Condition {
     }
 }
 
-/// An audience, and all the conditions that it can have.
+/// A simulated audience.
 #[derive(Clone, Copy, Debug)]
 pub struct Definition {
-    /// Its name, which is also that of its journey.
+    /// The name of both the audience and the journey that it starts.
     pub name: &'static str,
-    /// An audience with one condition exists from the start, and is never edited.
+    /// The conditions that edits choose from. An audience with only one exists from the start, and is never edited.
     pub conditions: &'static [Condition],
-    /// Its `settle`, in seconds.
+    /// How many seconds a change of membership must last before it is announced.
     pub settle: i64,
-    /// The `per_day` of each of its journey's entry rules; `None` if no journey listens.
+    /// The daily limit on each entry rule of the audience's journey, or `None` if it has no journey.
     pub per_day: Option<usize>,
 }
 
@@ -56,21 +61,20 @@ pub struct Definition {
 #[derive(Clone, Debug, Default)]
 pub struct Sent {
     pub kind: String,
-    /// When it occurred.
     pub at: Time,
     pub amount: i64,
-    /// The plan that it sets.
+    /// The new value of the customer's `plan` attribute, if the signal sets it.
     pub plan: Option<String>,
-    /// The renewal date that it sets.
+    /// The new value of the customer's `renews` attribute, if the signal sets it.
     pub renews: Option<Time>,
 }
 
-/// A notice or a date signal, as recorded in history.
+/// A signal that the engine raised itself, because a customer joined or left an audience (a notice) or a date became due.
 #[derive(Clone, Debug)]
 pub struct Raised {
     pub id: String,
     pub kind: String,
-    /// When it was decided.
+    /// When the signal was processed.
     pub at: Time,
     /// For a notice, the audience's revision and condition in the catalog that it was decided with.
     pub revision: Option<(u64, Condition)>,
@@ -83,7 +87,7 @@ pub struct Raised {
 pub enum Entry {
     /// A client's signal.
     Sent(Sent),
-    /// A notice or a date.
+    /// A signal that the engine raised for an audience or a date.
     Raised(Raised),
     /// The step of a merge that brings in another record, with its pending notices.
     Adopted,
@@ -103,7 +107,7 @@ impl Entry {
 #[derive(Clone, Debug)]
 pub struct Person {
     pub customer: Customer,
-    /// The decisions of each record that leads to them, in the order of the log.
+    /// One timeline for the customer's own record, and one for each record that was merged into it.
     pub timelines: Vec<Vec<Entry>>,
 }
 
@@ -113,9 +117,10 @@ pub struct Observed {
     /// The audiences, each with its last condition.
     pub audiences: Vec<(Definition, Condition)>,
     pub people: Vec<Person>,
-    /// The sums of the shards' counts.
+    /// The number of members that the shards report for each audience.
     pub counts: BTreeMap<Key, u64>,
-    /// The times as of which a record may be up to date.
+    /// The end of the simulation, as a range that allows for clock skew and processing delay. Each membership must be correct at
+    /// some time in it.
     pub end: RangeInclusive<Time>,
 }
 
@@ -155,7 +160,8 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Whether the condition has this value at some time in a range. Without signals, each condition changes at most once.
+    /// Whether the condition has this value at some time in a range. Checking both ends is enough, because a condition changes at
+    /// most once while no signals arrive.
     fn can_be(&self, value: bool, condition: Condition, times: &RangeInclusive<Time>) -> bool {
         let ends = [times.start().plus(Span(-SLACK.0)), *times.end()];
         ends.into_iter().any(|t| self.holds(condition, t) == value)
@@ -177,7 +183,7 @@ fn raised(entries: &[Entry]) -> impl Iterator<Item = &Raised> {
 }
 
 impl Person {
-    /// The customer's decisions, if signals and time alone have changed their record.
+    /// The customer's timeline, or `None` if a merge or a clock repair has affected their record.
     fn undisturbed(&self) -> Option<&[Entry]> {
         let [timeline] = self.timelines.as_slice() else {
             return None;
@@ -187,7 +193,7 @@ impl Person {
     }
 }
 
-/// Returns the broken invariants. Call this once nothing is due or being computed.
+/// Returns the violations. Call this only after all audiences have been computed and no membership update is overdue.
 pub fn check(observed: &Observed) -> Vec<String> {
     let mut broken = Vec::new();
     for person in &observed.people {
@@ -261,7 +267,8 @@ fn alternation(timeline: &[Entry], definition: &Definition) -> Option<String> {
     })
 }
 
-/// Checks that each notice was true, and announced a change that a signal or time caused and that lasted for `settle`.
+/// Checks that each joined or left notice was true when it was raised. The change must also have been caused by a signal or by
+/// the passage of time, and have lasted for `settle`.
 fn truth(timeline: &[Entry], definition: &Definition) -> Option<String> {
     notices(timeline, definition.name).find_map(|(index, notice, joined)| {
         let Raised { id, at, .. } = notice;
@@ -312,7 +319,8 @@ fn once(timeline: &[Entry]) -> Option<String> {
     let (mut seen, mut entered) = (BTreeSet::<(&str, &str)>::new(), BTreeSet::new());
     timeline.iter().find_map(|entry| {
         if matches!(entry, Entry::Adopted) {
-            // The other record's pending notice has the same ID if both records changed at the same instant.
+            // A merge brings in the other record's pending notices. If both records changed at the same instant, such a notice
+            // legitimately repeats an ID that this timeline already has.
             seen.retain(|(kind, _)| notice_of(kind).is_none());
         }
         let Entry::Raised(raised) = entry else {
@@ -329,7 +337,7 @@ fn once(timeline: &[Entry]) -> Option<String> {
     })
 }
 
-/// A date fires only when it is due, and does fire if it was in the future when it was set.
+/// Checks that the renewal date never fired early, and that it did fire if it was in the future when it was set.
 fn dates(timeline: &[Entry], end: &RangeInclusive<Time>) -> Option<String> {
     let (mut armed, mut has_fired) = (None, false);
     for entry in timeline {

@@ -1,5 +1,5 @@
-//! A batch lists each matching execution once and no later entrant, changes each at most once and only while it is
-//! running, and reports exactly the changes that it made.
+//! **Batches apply exactly once.** A batch selects each matching execution once, and none that started after the selection. It
+//! changes each at most once, only while the batch is running, and reports exactly the changes that it made.
 
 use super::merges::History;
 use sojourn_engine::catalog::batches::operation;
@@ -13,17 +13,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A batch that has ended.
 pub struct Observed {
-    /// Its final record.
+    /// The batch's final record in the catalog.
     pub batch: CatalogBatch,
-    /// Its record at each position of the catalog.
+    /// The batch's record at each catalog position, or `None` before it was created.
     pub records: Vec<Option<CatalogBatch>>,
-    /// The executions that were active when it was started.
+    /// The executions that were active when the batch was started.
     pub active: BTreeSet<ExecutionId>,
-    /// The entries of all its lists.
+    /// The selected executions of all shards, with their outcomes.
     pub results: Vec<(ExecutionId, BatchOutcome)>,
 }
 
-/// Returns the broken invariants.
 pub fn check(observed: &Observed, history: &History) -> Vec<String> {
     let mut broken = Vec::new();
     listing(observed, history, &mut broken);
@@ -114,7 +113,8 @@ fn changes(observed: &Observed, history: &History, broken: &mut Vec<String>) {
         for part in decision.parts.iter().filter(|part| !part.events.is_empty()) {
             *changed.entry(decision.execution_id(part)).or_default() += 1;
         }
-        // A migration may read history after its check, and then decides with a later catalog.
+        // Migrations are exempt. One may read history after checking that the batch is running, so its decision can carry a later
+        // catalog position, at which the batch has been paused or cancelled.
         let record = observed.records.get(decision.catalog as usize);
         let state = record.and_then(Option::as_ref).map(CatalogBatch::state);
         if state != Some(BatchState::Running) && !matches!(operation, Some(Operation::Migrate(_))) {
@@ -139,7 +139,7 @@ fn changes(observed: &Observed, history: &History, broken: &mut Vec<String>) {
             own.len()
         ));
     }
-    // A signal goes to the customer, and may reach any of their executions.
+    // Signal batches are exempt: a signal goes to the customer, so it may also change executions that were not selected.
     if !matches!(operation, Some(Operation::Signal(_))) && !changed.keys().eq(&done) {
         let changed: BTreeSet<ExecutionId> = changed.into_keys().collect();
         for id in changed.symmetric_difference(&done) {

@@ -12,7 +12,7 @@ const FORGOTTEN: i64 = 12_000_000;
 struct Run {
     held: bool,
     waiting: u64,
-    /// When it was last resumed, by the owner's clock.
+    /// When the execution was last resumed, by the owner's clock.
     resumed: i64,
 }
 

@@ -15,9 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A signal that has a receipt.
 #[derive(Clone, Debug)]
 pub struct Acknowledged {
-    /// The signal's ID.
     pub id: String,
-    /// Its strongest identifier.
+    /// The signal's highest-priority identifier.
     pub strongest: Identifier,
     /// Whether it unsubscribes its customer.
     pub opts_out: bool,
@@ -28,7 +27,7 @@ pub struct Acknowledged {
 pub struct History {
     pub records: Vec<CustomerState>,
     pub decisions: Vec<Decision>,
-    /// The sum of the shards' counts.
+    /// The journey counters, summed over all shards.
     pub counters: Tally,
 }
 
@@ -54,7 +53,8 @@ impl History {
     }
 }
 
-/// Returns the broken invariants. An unlink may have separated the identifiers of the `repeatable` signals.
+/// Returns the violations. The signals in `repeatable` may be processed twice, because after an unlink a resend can reach a
+/// different customer.
 pub fn check(
     history: &History,
     acknowledged: &[Acknowledged],

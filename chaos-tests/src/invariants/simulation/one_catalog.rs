@@ -5,7 +5,8 @@ use crate::simulation::shards::books::{Finals, ObservedEvent};
 use crate::simulation::shards::journey::due_after;
 use std::collections::BTreeMap;
 
-/// Returns the violations. A catalog is identified here by its live version.
+/// Returns the violations. [`Line::catalog`](crate::simulation::shards::books::Line::catalog) holds the journey's live version,
+/// which stands in for the catalog's position.
 pub fn check(finals: &Finals) -> Vec<String> {
     let mut broken = Vec::new();
     for (group, customers) in finals {

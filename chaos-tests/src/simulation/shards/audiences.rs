@@ -1,7 +1,9 @@
-//! A workspace with audiences, journeys that start on their notices, and a date entry. Clients send signals, merge
-//! customers and edit one of the audiences, and [`crate::invariants::simulation::audiences`] checks the result.
+//! The audience workload: a workspace whose journeys start when a customer joins or leaves an audience, or when a date is due.
+//! Clients send signals, merge customers and edit one of the audiences, and [`crate::invariants::simulation::audiences`] checks
+//! the result.
 //!
-//! Each customer is active only briefly, so most periods run out after the customer has been evicted.
+//! Each customer is active only briefly, so most time windows in conditions expire after the customer has been evicted from
+//! memory.
 
 mod observe;
 pub mod places;
@@ -27,12 +29,12 @@ use tokio::time::Instant;
 
 /// The workspace that has audiences.
 pub const WORKSPACE: &str = "audiences";
-/// The linked identifiers, strongest first.
+/// The names of the linked identifiers, in order of priority.
 const NAMES: [&str; 2] = ["crm", "visitor"];
 const LOGIN: &str = "app.login";
-/// Only some revisions of one audience ask about this type.
+/// A signal type that only one of the conditions of [`EDITED`] uses.
 const VIEW: &str = "app.view";
-/// A request gives up after this long.
+/// The timeout of a request.
 const DEADLINE: Duration = Duration::from_secs(3);
 /// A new customer appears this often, in microseconds.
 const NEW_CUSTOMER: u64 = 400_000;
@@ -78,7 +80,8 @@ const DEFINITIONS: [Definition; 5] = [
     EDITED,
 ];
 
-/// Both notices can start it, so that history has each one, if only as a refusal.
+/// The template for an audience's journey. Both joining and leaving are entry rules, so that history records each change for the
+/// checker, even if the entry is refused.
 const JOURNEY: &str = "
 journey: NAME
 reentry: { mode: after_exit }
@@ -112,7 +115,7 @@ fn text(definition: &Definition, condition: Condition) -> String {
     format!("audience: {name}\nwhen: \"{condition}\"\nsettle: {settle}s\n")
 }
 
-/// Saves a revision, as part of the change that takes the catalog to its next position.
+/// Saves a revision of an audience. Call this within a catalog change, whose position becomes the revision number.
 fn put(state: &mut CatalogState, definition: &Definition, condition: Condition, at: i64) {
     state.audiences.put(stored::CatalogDraft {
         workspace: WORKSPACE.to_owned(),
@@ -124,7 +127,7 @@ fn put(state: &mut CatalogState, definition: &Definition, condition: Condition, 
     });
 }
 
-/// Adds the workspace to a catalog's first state.
+/// Adds the workspace's audiences, journeys and identity settings to the initial catalog.
 pub fn set_up(state: &mut CatalogState) {
     let mut journeys = vec![("renewal", RENEWAL.to_owned())];
     for definition in &DEFINITIONS {
@@ -165,10 +168,7 @@ pub fn set_up(state: &mut CatalogState) {
     state.identities.insert(WORKSPACE.to_owned(), identity);
 }
 
-/// Checks that the first view has the workspace's journeys and audiences.
-///
-/// # Errors
-/// One of them cannot be compiled.
+/// Checks that the workspace's journeys and audiences compile in the initial catalog.
 pub fn check(view: &View) -> Result<()> {
     let Some(workspace) = view.workspace(WORKSPACE) else {
         return Ok(());
@@ -182,7 +182,6 @@ pub fn check(view: &View) -> Result<()> {
     Ok(())
 }
 
-/// The state of the clients.
 pub struct Clients {
     dice: Dice,
     signals: Vec<v1::Signal>,
@@ -197,7 +196,7 @@ fn identifier(kind: usize, customer: u64) -> Identifier {
 }
 
 impl Clients {
-    /// The clients have their own random numbers, so a simulation without them is unaffected.
+    /// Uses a separate random generator, so that this workload does not consume the rest of the simulation's random numbers.
     pub fn new(seed: u64) -> Clients {
         Clients {
             dice: Dice::new(seed ^ super::OPERATORS.rotate_left(53)),
@@ -215,7 +214,8 @@ impl Clients {
         }
     }
 
-    /// A repeated signal, or a new one. Every third customer is also a visitor, and a signal with both identifiers merges them.
+    /// Returns a new signal, or sometimes a recent one to resend. Every third customer also uses a `visitor` identifier, and a
+    /// signal with both identifiers merges the two records.
     fn signal(&mut self, customer: u64, now: u64) -> v1::Signal {
         let sent = self.signals.len() as u64;
         if sent > 0 && self.dice.once_in(4) {
@@ -302,7 +302,7 @@ async fn merge(exchange: Arc<Exchange>, (from, into): (u64, u64), number: u64) {
     };
     let (from, into, id) = (identifier(0, from), identifier(0, into), number.to_string());
     let mut router = Router::new(&*exchange, WORKSPACE, Instant::now() + DEADLINE);
-    // History shows whether it succeeded.
+    // The result can be ignored, because the checker reads it from history.
     let _ = router.merge(&settings(), (&from, &into), by, &id).await;
 }
 

@@ -33,19 +33,18 @@ const UNFINISHED: usize = 4;
 /// The pause between two rounds of a coordinator.
 const ROUND: Duration = Duration::from_millis(40);
 
-/// The state of the operator.
 pub struct Operator {
     dice: Dice,
-    /// The node and incarnation that run the latest coordinator.
+    /// The node that runs the newest batch coordinator, and that node's incarnation.
     coordinator: Option<(NodeId, Option<u64>)>,
-    /// Counts the coordinators. An earlier one stops only after its current round.
+    /// Incremented for each new coordinator. A superseded one finishes its current round, so two can overlap.
     generation: Arc<AtomicU64>,
     /// The executions that were active when each batch was started.
     active: BTreeMap<u64, BTreeSet<ExecutionId>>,
 }
 
 impl Operator {
-    /// The operator has its own random numbers, so a simulation without it is unaffected.
+    /// Uses a separate random generator, so that this workload does not consume the rest of the simulation's random numbers.
     pub fn new(seed: u64) -> Operator {
         Operator {
             dice: Dice::new(seed ^ super::OPERATORS.rotate_left(41)),
@@ -55,7 +54,7 @@ impl Operator {
         }
     }
 
-    /// Most operations can be applied to an execution again, so that a repetition shows.
+    /// Picks a random batch operation. Most are not idempotent, so that applying one twice is visible to the checker.
     fn operation(&mut self, live: u32) -> Operation {
         let move_to = |stage: &str| {
             Operation::Override(batch_operation::Override {
@@ -149,7 +148,8 @@ impl Simulation {
         }
     }
 
-    /// Replaces a coordinator whose node has crashed or is paused. A paused one continues later, beside its successor.
+    /// Starts a new coordinator if the current one's node has crashed or is paused. A paused coordinator later resumes, and
+    /// briefly runs concurrently with its successor.
     fn keep_coordinator(&mut self, common: &Common) {
         let works = |id: NodeId| {
             let node = self.nodes.get(&id)?;
@@ -213,7 +213,7 @@ impl Simulation {
             .collect()
     }
 
-    /// The broken invariants of batches. Call this once all have ended.
+    /// Returns the violations of the batch invariants. Call this only after all batches have ended.
     pub(super) fn judge_batches(&mut self, history: &History) -> Vec<String> {
         let Some(common) = self.common.clone() else {
             return Vec::new();
@@ -282,7 +282,8 @@ impl Cluster for Common {
         _: Duration,
     ) -> BoxFuture<'_, Result<BatchAnswer, String>> {
         let group = GroupId(u64::from(request.shard) + 1);
-        // A late copy of a pause would stop the merges for most of a simulation.
+        // Never duplicate the request that pauses merges. A copy that arrived after the resume would block merges for most of the
+        // simulation.
         let may_repeat = !matches!(request.step, Some(Step::Pause(_)));
         let handle = move |shard: Arc<Shard>| {
             let request = request.clone();
@@ -293,7 +294,7 @@ impl Cluster for Common {
             }
         };
         Box::pin(async move {
-            // Like a node, repeat a request that got no response.
+            // Retry a request that got no response, as a real node does.
             for _ in 0..3 {
                 let until = Instant::now() + PATIENCE;
                 let call = self.exchange.call(group, may_repeat, until, handle.clone());

@@ -49,7 +49,7 @@ pub struct Call {
     pub answer: Option<(u64, Answer)>,
 }
 
-/// A timer's run, visit, place in the journey and round.
+/// Identifies a timer by run number, visit number, path in the journey definition and repetition.
 pub type TimerId = (u32, u32, String, u32);
 /// An action's run, and the number of the event that created it.
 pub type ActionId = (u32, u64);
@@ -96,7 +96,7 @@ pub enum ObservedEvent {
 #[derive(Clone, Debug)]
 pub struct Event {
     pub run: u32,
-    /// Its number in the run.
+    /// The event's sequence number within its execution.
     pub number: u64,
     pub what: ObservedEvent,
 }
@@ -104,19 +104,19 @@ pub struct Event {
 /// A decision in a customer's history.
 #[derive(Clone, Debug)]
 pub struct Line {
-    /// The log index of its entry.
+    /// The index of the log entry that contains the decision.
     pub index: u64,
     /// The decision's ID.
     pub decision: String,
-    /// The ID of the decision on which it was based.
+    /// The ID of the decision that the owner expected this one to follow.
     pub previous: Option<String>,
     /// The ID of the signal or command that caused it, if any.
     pub input: Option<u64>,
-    /// The live version in the catalog that it was made with.
+    /// The journey's live version, according to the catalog that the owner used for this decision.
     pub catalog: u64,
-    /// Its time on the owner's clock.
+    /// When the decision was made, by the owner's clock.
     pub at: i64,
-    /// When a replica first applied it.
+    /// When a replica first applied the decision.
     pub applied: u64,
     pub events: Vec<Event>,
 }
@@ -124,7 +124,7 @@ pub struct Line {
 /// A customer's final history.
 #[derive(Clone, Debug, Default)]
 pub struct Customer {
-    /// Their decisions, in the order of the log.
+    /// The customer's decisions, in log order.
     pub lines: Vec<Line>,
 }
 

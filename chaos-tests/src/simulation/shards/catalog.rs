@@ -1,5 +1,5 @@
-//! The catalog of these simulations. A change takes effect here at once, and [`super::publishing`] brings its view to
-//! the nodes.
+//! A simulated catalog without replication. Changes apply immediately, and [`super::publishing`] delivers them to the nodes
+//! later.
 
 use super::{audiences, journey};
 use anyhow::Result;
@@ -11,10 +11,8 @@ use std::sync::Arc;
 pub struct Catalog(Mutex<(Arc<CatalogState>, Vec<Arc<View>>)>);
 
 impl Catalog {
-    /// A catalog at position 1, with the journey's first version and, if asked for, the workspace with audiences.
-    ///
-    /// # Errors
-    /// A journey or an audience cannot be compiled.
+    /// Creates a catalog at position 1, with version 1 of the journey and optionally the audience workspace. Fails if a
+    /// definition does not compile.
     pub fn new(has_audiences: bool) -> Result<Catalog> {
         journey::check()?;
         let catalog = Catalog(Mutex::default());
@@ -33,13 +31,12 @@ impl Catalog {
         self.0.lock().0.clone()
     }
 
-    /// The view at a position.
     pub fn view(&self, position: u64) -> Option<Arc<View>> {
         let index = usize::try_from(position).ok()?.checked_sub(1)?;
         self.0.lock().1.get(index).cloned()
     }
 
-    /// The version that is live at a position.
+    /// The journey's live version at a catalog position.
     pub fn live_at(&self, position: u64) -> u64 {
         let live = |view: Arc<View>| {
             let journeys = &view.workspace(journey::WORKSPACE)?.journeys;
@@ -48,7 +45,8 @@ impl Catalog {
         self.view(position).and_then(live).map_or(0, u64::from)
     }
 
-    /// Changes the state. `edit` returns whether it changed anything, and so does this.
+    /// Applies `edit`, which returns whether it changed anything. If it did, this advances the catalog's position and returns
+    /// `true`.
     pub fn change(&self, edit: impl FnOnce(&mut CatalogState) -> bool) -> bool {
         let (state, views) = &mut *self.0.lock();
         let state = Arc::make_mut(state);

@@ -92,7 +92,8 @@ impl Simulation {
         })
     }
 
-    /// Returns the next of the resume commands that every customer gets after the faults, including idle customers.
+    /// After the faults, every customer is sent resume commands so that no execution stays on hold. Half of the calls to this
+    /// function return the next such command, until none is left.
     fn resumed(&mut self, books: &Books, all: u64) -> Option<Known> {
         if self.resumes == 0 || !self.operators.once_in(2) {
             return None;
@@ -193,7 +194,7 @@ async fn look(group: &Group, shard: &Shard, id: GroupId, customer: u64) -> Answe
     }
     match last_of(shard, id, customer) {
         Ok(last) => Answer::Seen(last),
-        // The read can race with an eviction, and then returns nothing.
+        // The read can fail if the customer is evicted at the same time.
         Err(_) => Answer::Refused,
     }
 }
@@ -221,7 +222,7 @@ async fn send(shard: &Shard, known: Known, input: Input) -> Answer {
             again: receipt.duplicate,
         },
         Ok(Ok(Reply::NotOwner | Reply::Overloaded { .. })) => Answer::Refused,
-        // Here, a customer's first decision starts an execution, so one without an execution is unknown.
+        // The command found no execution. The checkers treat that like a signal that matched no customer.
         Ok(Ok(Reply::NotFound(_))) if known.operation.is_some() => Answer::NoCustomer,
         Ok(Ok(Reply::Refused(_))) if known.operation.is_some() => Answer::Refused,
         // Even an internal error may have had an effect.

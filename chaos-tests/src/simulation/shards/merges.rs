@@ -1,8 +1,8 @@
-//! Clients that link, merge and unlink customers, in a workspace of their own. They use the engine's real router over a
-//! simulated network ([`exchange`]), and [`crate::invariants::simulation::merges`] checks the result.
+//! The merge workload: clients that link, merge and unlink customers in a separate workspace. They use the engine's real router
+//! over a simulated network ([`exchange`]), and [`crate::invariants::simulation::merges`] checks the result.
 //!
-//! Identifiers come in small families, and each request stays within one. That makes concurrent, chained and opposite
-//! merges common. Some signals bring a new identifier, which their router claims ([`claims`]).
+//! Each request picks its identifiers from one small pool, called a *family*. That makes concurrent, chained and opposite merges
+//! common. Some signals also carry a new identifier, which the router reserves for their customer ([`claims`]).
 
 pub mod claims;
 pub mod exchange;
@@ -33,11 +33,11 @@ use tokio::time::Instant;
 
 /// The workspace that links identifiers.
 pub const WORKSPACE: &str = "linked";
-/// The linked identifiers, strongest first, and how many values of each a family has.
+/// The names of the linked identifiers in order of priority, each with its number of values per family (pool of identifiers).
 pub const NAMES: [(&str, u64); 3] = [("crm", 2), ("email", 2), ("visitor", 3)];
-/// A request gives up after this long.
+/// The timeout of a request.
 const DEADLINE: Duration = Duration::from_secs(3);
-/// A new family appears this often, in microseconds.
+/// How often the clients move on to a new pool of identifiers, in microseconds.
 const NEW_FAMILY: u64 = 1_200_000;
 
 fn settings() -> Settings {
@@ -47,21 +47,21 @@ fn settings() -> Settings {
     }
 }
 
-/// Only one family in three sees unlinks, because after one a repeated signal may be decided again.
+/// Whether identifiers in this pool may be unlinked. A signal that is resent after an unlink may be processed twice, so two pools
+/// in three have no unlinks and can be checked for duplicates.
 fn has_unlinks(family: u64) -> bool {
     family % 3 == 2
 }
 
-/// The state of the clients.
 pub struct Clients {
     dice: Dice,
-    /// Every signal so far, with its family.
+    /// Every signal so far, with the number of the pool that its identifiers came from.
     signals: Vec<(u64, v1::Signal)>,
     commands: u64,
 }
 
 impl Clients {
-    /// The clients have their own random numbers, so a simulation without them is unaffected.
+    /// Uses a separate random generator, so that this workload does not consume the rest of the simulation's random numbers.
     pub fn new(seed: u64) -> Clients {
         Clients {
             dice: Dice::new(seed ^ super::OPERATORS.rotate_left(29)),
@@ -83,7 +83,7 @@ impl Clients {
         self.identifier(family, name)
     }
 
-    /// A repeated signal, or a new one with one to three identifiers in any order.
+    /// Returns a recent signal to resend, or a new one with one to three identifiers.
     fn signal(&mut self, family: u64) -> (u64, v1::Signal) {
         let sent = self.signals.len() as u64;
         if sent > 0 && self.dice.once_in(3) {
@@ -104,7 +104,7 @@ impl Clients {
             ..v1::Signal::default()
         };
         if self.dice.once_in(4) {
-            // Consecutive signals may share it, so that two customers compete for it or one finds it in use.
+            // Add a new visitor ID. Up to four consecutive signals get the same one, so that two customers may compete for it.
             let name = NAMES[2].0.to_owned();
             let value = format!("f{family}-new-{}", sent / 4);
             signal.identifiers.retain(|other| other.name != name);
@@ -219,7 +219,7 @@ impl Simulation {
             .collect()
     }
 
-    /// The broken invariants of linking and of batches. Call this once nothing is unfinished.
+    /// Returns the violations of the merge and batch invariants. Call this only after all merges and batches have finished.
     pub(in crate::simulation) fn judge_merges(&mut self) -> Vec<String> {
         let Some(common) = self.common.as_ref().filter(|_| self.plan.merges > 0) else {
             return Vec::new();
@@ -255,7 +255,7 @@ async fn send(records: Crashing, signal: v1::Signal) {
     let Ok(Some(route)) = route else { return };
     let mut router = Router::new(&records, WORKSPACE, Instant::now() + DEADLINE);
     if let Reply::Receipt(receipt) = router.send(&settings(), &route, Arc::new(input)).await
-        // A signal that concerns nobody is not recorded.
+        // A signal that matches no customer is not stored, and its receipt has no decision.
         && !receipt.decision.is_empty()
     {
         records.exchange.acknowledge(Acknowledged {
@@ -266,7 +266,7 @@ async fn send(records: Crashing, signal: v1::Signal) {
     }
 }
 
-/// Marks the shards one after another, as a backup does, and checks that the marks agree about every merge.
+/// Captures each shard's linked records in turn, as a backup does, and checks that they are consistent about every merge.
 async fn back_up(exchange: Arc<Exchange>, shards: u64, record: Arc<Record>) {
     let groups = (1..=shards).map(GroupId);
     let pauses = !bugs::has(Bug::BackupWithoutPause);

@@ -24,14 +24,13 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// One replica's connection to the endpoint.
 pub struct Endpoint {
-    /// The replica's group.
     pub group: GroupId,
     pub books: Arc<Books>,
     /// Set once the faults have ended.
     pub calm: Arc<AtomicBool>,
-    /// The network for merges.
+    /// Carries requests between shards during merges.
     pub exchange: Arc<Exchange>,
-    /// The reservations under entry caps.
+    /// Enforces limits on journey entries, such as `per_day`.
     pub places: Arc<Places>,
     /// Limits how many of the node's shards fire timers at once.
     pub turns: Arc<Semaphore>,

@@ -8,7 +8,8 @@ use sojourn_cluster::sim::Dice;
 
 /// The maximum delay before a node receives a version, in microseconds.
 const ARRIVES: u64 = 3_000_000;
-/// The usual maximum delay for changes to batches, which need several in a row.
+/// The usual maximum delay for other catalog changes, in microseconds. It is short because a batch needs several consecutive
+/// changes to finish.
 const ARRIVES_SOON: u64 = 60_000;
 
 /// The published versions and their pending deliveries.

@@ -48,24 +48,21 @@ const HASH_EVERY: u64 = 8;
 #[derive(Clone)]
 pub struct Common {
     pub catalog: Arc<Catalog>,
-    /// What clients, replicas and the endpoint saw.
+    /// The observations of clients, replicas and the endpoint, for the checkers.
     pub books: Arc<Books>,
     /// Set once the faults have ended.
     pub calm: Arc<AtomicBool>,
     pub shards: u64,
     /// How long an owner waits for an entry to be committed.
     pub deadline: Duration,
-    /// The network for merges.
+    /// Carries the requests of merges and batches to the shards.
     pub exchange: Arc<Exchange>,
-    /// The reservations under entry caps.
+    /// Enforces limits on journey entries, such as `per_day`.
     pub places: Arc<Places>,
 }
 
 impl Common {
-    /// The shared state at the start of a simulation.
-    ///
-    /// # Errors
-    /// The journey cannot be compiled.
+    /// Fails if the simulated journeys do not compile.
     pub fn new(plan: &Plan) -> Result<Common> {
         let calm = Arc::<AtomicBool>::default();
         Ok(Common {
@@ -186,7 +183,8 @@ impl NodeShards {
             catalog: self.catalog.subscribe(),
             runner: Arc::new(outside),
             supervisor: self.root.clone(),
-            // Every other node passivates all the time, so that customers wake and actors are reused during faults.
+            // Even-numbered nodes keep only two customers active per shard. They passivate constantly, which exercises reloading
+            // customers and reusing actors during faults.
             awake: if machine.interceptor.node.is_multiple_of(2) {
                 2
             } else {
@@ -310,7 +308,8 @@ fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
             EventKind::Resumed { .. } => ObservedEvent::Resumed,
             EventKind::SignalWaits(_) => ObservedEvent::Waits,
             EventKind::SignalTaken => ObservedEvent::Taken,
-            // This note is part of queueing a signal, not of deciding it.
+            // The engine writes this internal fact when it queues a signal during a hold. It does not mean that the signal was
+            // processed.
             EventKind::Fact { path, .. } if NoteKey::of(path) == Some(NoteKey::Untimed) => {
                 ObservedEvent::Other
             }
@@ -328,7 +327,7 @@ fn events_of(part: &DecisionPart) -> impl Iterator<Item = Event> + '_ {
     })
 }
 
-/// A shard's machine, with a record of the entries that it applies.
+/// A shard's state machine, wrapped so that every applied entry is recorded.
 pub type Watched = Intercepted<ShardMachine, Recorder>;
 
 /// Records applied entries and state hashes.

@@ -77,7 +77,7 @@ pub fn text(path: &Path) -> String {
     path.display().to_string()
 }
 
-/// Runs a command that must exit with `code`. Returns its standard output if that is 0, and otherwise its errors.
+/// Runs a command that must exit with `code`. Returns its stdout if `code` is 0, and its stderr otherwise.
 pub async fn exits(code: i32, command: Command) -> Result<String> {
     let line = format!("{:?}", command.get_args().collect::<Vec<_>>());
     let ended = output(command).await?;

@@ -9,16 +9,16 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 const ZSTD_MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
-/// How many bytes identify a stored chunk. They start with its checksum.
+/// The length of the prefix that identifies a checkpoint chunk. The prefix includes the chunk's checksum.
 const FINGERPRINT: usize = 24;
 
 /// Where words were found.
 #[derive(Debug, Default)]
 pub struct Findings {
-    /// The top-level files and directories that hold a word.
+    /// The top-level files and directories that contain one of the search terms.
     pub places: BTreeSet<String>,
-    /// The starts of the checkpoint chunks that hold one. sled splits chunks, so once it has deleted them they can only
-    /// be recognised, and not decompressed.
+    /// The first bytes of each checkpoint chunk that contains a search term. sled stores chunks in fragments, so a later search
+    /// cannot decompress a deleted chunk, but can still recognise this prefix.
     pub chunks: Vec<Vec<u8>>,
 }
 
@@ -36,7 +36,7 @@ fn decompressed(frame: &[u8]) -> Vec<u8> {
     plain
 }
 
-/// Reads a file without the zeros at its end, of which a preallocated one has many megabytes.
+/// Reads a file without its trailing zeros, which take up many megabytes in a preallocated file.
 fn read_used(path: &Path) -> Result<Vec<u8>> {
     const ZEROS: [u8; 4_096] = [0; 4_096];
     let mut bytes = std::fs::read(path)?;
@@ -60,10 +60,10 @@ fn files(dir: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
     Ok(())
 }
 
-/// Searches the directory of a stopped node for `words`, and for `chunks` of an earlier search.
+/// Searches a stopped node's data directory for `words`, and for the [`Findings::chunks`] of an earlier search.
 ///
-/// Every file is read as it is, which also finds words in LZ4 blocks, because those store the first occurrence of any
-/// text literally. The zstd frames of the checkpoints are decompressed, and both stores are read row by row.
+/// The raw bytes of every file are searched. That also covers LZ4 blocks, which store the first occurrence of any text literally.
+/// In addition, the checkpoints' zstd frames are decompressed, and the history and checkpoint stores are read row by row.
 pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings> {
     let (mut found, mut paths) = (Findings::default(), Vec::new());
     files(dir, &mut paths)?;
@@ -83,7 +83,7 @@ pub fn search(dir: &Path, words: &[&str], chunks: &[Vec<u8>]) -> Result<Findings
             found.places.insert(top);
         }
     }
-    // Opening a store writes to it.
+    // Work on copies, because opening a store modifies its files.
     let scratch = tempfile::tempdir()?;
     for store in ["history", "checkpoints"] {
         copy_folder(&dir.join(store), &scratch.path().join(store))?;

@@ -25,7 +25,6 @@ impl Guarded {
         Guarded::start_with(1, Setup::default()).await
     }
 
-    /// Starts `count` nodes.
     pub async fn start_with(count: usize, setup: Setup) -> Result<Guarded> {
         let cluster = Cluster::start(count, setup).await?;
         let open = cluster.client()?;
@@ -34,7 +33,6 @@ impl Guarded {
         Ok(Guarded { cluster, root })
     }
 
-    /// The first node.
     pub fn server(&self) -> &Server {
         self.cluster.node(0)
     }
@@ -49,7 +47,6 @@ impl Guarded {
         self.client(&self.root)
     }
 
-    /// Creates a workspace.
     pub async fn workspace(&self, name: &str) -> Result<()> {
         let create = ["workspace", "create", name];
         self.ends(&self.root, 0, &create).await.map(drop)

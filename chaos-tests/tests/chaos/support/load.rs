@@ -11,7 +11,7 @@ use sojourn_client::Client;
 use std::time::Duration;
 use tonic::Status;
 
-/// A load that a debug build carries, whose receipts are kept.
+/// Starts a load that is light enough for a debug build, and keeps its receipts for checking.
 pub fn load(client: Client, name: &str) -> Load {
     let plan = Plan {
         pace: Pace::Rate(scaled(30) as f64),
@@ -35,7 +35,7 @@ pub async fn more(load: &Load, count: usize) -> Result<()> {
     .await
 }
 
-/// Every signal of a load was answered with a receipt, and each is there once, as its receipt says.
+/// Like [`there_once`], but also requires that every signal was acknowledged.
 pub async fn all_there_once(client: &Client, name: &str, books: &Books) -> Result<()> {
     if let Some(first) = books.failed.first() {
         bail!(
@@ -47,7 +47,7 @@ pub async fn all_there_once(client: &Client, name: &str, books: &Books) -> Resul
     there_once(client, name, books).await
 }
 
-/// Every signal of a load that was answered with a receipt is there once, as its receipt says.
+/// Checks that each acknowledged signal is in its customer's timeline exactly once, and matches its receipt.
 pub async fn there_once(client: &Client, name: &str, books: &Books) -> Result<()> {
     ensure!(!books.receipts.is_empty(), "nothing was answered");
     acknowledged_is_never_lost(client, &books.receipts).await?;
@@ -65,7 +65,7 @@ pub async fn there_once(client: &Client, name: &str, books: &Books) -> Result<()
     Ok(())
 }
 
-/// The refusal of a call that must not be done.
+/// Returns the status code and message of a call that is expected to fail.
 pub fn refused<T: std::fmt::Debug>(answer: Result<T, Status>) -> Result<(tonic::Code, String)> {
     match answer {
         Err(status) => Ok((status.code(), status.message().to_owned())),

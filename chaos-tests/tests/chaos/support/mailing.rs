@@ -1,4 +1,4 @@
-//! A server with a mail relay, for the tests about sending.
+//! A server with a mail relay, for tests that send email.
 
 use crate::support::{customer, send, signal, until_execution};
 use anyhow::{Context, Result};
@@ -50,7 +50,7 @@ pub async fn messages_report(client: &Client, report: &str, config: &Value) -> R
     Ok(serde_json::from_str(&response.report)?)
 }
 
-/// The number of `email.ACTIVITY` events, or the sum of one of their outcomes, for each value of the field `by`.
+/// Counts the `email.ACTIVITY` events, grouped by the field `by`. If `outcome` names a field, sums that field instead.
 pub async fn email_events(
     client: &Client,
     activity: &str,
@@ -153,7 +153,7 @@ impl Shop {
         subjects
     }
 
-    /// Makes the customer with this address an offer, and returns whether the email arrived.
+    /// Starts the [`OFFER`] journey for a customer with this address, and returns whether the email arrived.
     pub async fn offer(&self, who: &str, address: &str) -> Result<bool> {
         let before = self.relay.got().len();
         self.tell("shop.offer", who, json!({ "email": address }))

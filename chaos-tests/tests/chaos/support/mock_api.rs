@@ -1,4 +1,4 @@
-//! A stand-in for another application's API, and a server with secrets to call it with.
+//! A mock of a third-party API, and a Sojourn server with credentials for calling it.
 
 use crate::support::{customer, publish, send, signal, until_execution};
 use anyhow::Result;
@@ -193,7 +193,7 @@ stages:
         publish(&self.client, &text).await
     }
 
-    /// Runs such a journey for a customer, until it ends.
+    /// Starts a journey published by [`Bench::journey`], and waits for the execution to end.
     pub async fn call(&self, journey: &str, who: &str) -> Result<Execution> {
         let (who, kind) = (customer(who), format!("{journey}.go"));
         send(&self.client, signal(&kind, &who, &kind)).await?;

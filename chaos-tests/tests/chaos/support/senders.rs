@@ -1,4 +1,4 @@
-//! Helpers for tests that play another application: raw HTTP requests, and vendors' libraries in Python and Node.
+//! Helpers for tests that act as a third-party application, using raw HTTP or vendors' Python and Node libraries.
 
 use crate::support::{publish, skipped};
 use anyhow::{Context, Result, ensure};
@@ -74,7 +74,7 @@ pub fn gzip(bytes: &[u8]) -> Result<Vec<u8>> {
     Ok(encoder.finish()?)
 }
 
-/// Runs `hook put` with these words, and returns the write key or else the URL.
+/// Runs `hook put` with these space-separated arguments. Returns the hook's write key if it has one, and otherwise its URL.
 pub async fn put_hook(commands: &Cli, words: &str) -> Result<String> {
     let args: Vec<&str> = ["hook", "put"]
         .into_iter()
@@ -85,7 +85,8 @@ pub async fn put_hook(commands: &Cli, words: &str) -> Result<String> {
     Ok(secret.context("no address")?.to_owned())
 }
 
-/// Publishes a journey that starts with these types. Signals that nothing uses are not stored, so they have no duplicates.
+/// Publishes a journey that these signal types start. Without one, the signals would not be stored, so resends would not be
+/// recognised as duplicates.
 pub async fn use_types(client: &Client, types: &[&str]) -> Result<()> {
     let journey = format!(
         "journey: listener\nentry: [{{ on: [{}] }}]\nstages:\n  - {{ stage: open, transitions: [{{ to: done, on: test.done }}] }}\n  \

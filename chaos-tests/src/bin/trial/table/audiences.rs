@@ -1,4 +1,5 @@
-//! What audiences cost in a large workspace: signals, memory, previews, sweeps and notices.
+//! Measures the cost of audiences in a large workspace: CPU per signal, memory, previews, computing the members, and the delay
+//! before joining an audience starts a journey.
 
 use super::resources::resident;
 use super::{Args, Page, Target, median};
@@ -14,11 +15,11 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 use tokio::time::{sleep, sleep_until, timeout_at};
 
-/// The customers who get the measured signals.
+/// The number of customers who receive the measured signals.
 const ACTIVE: u64 = 10_000;
 const IN_FLIGHT: usize = 256;
 const WITHIN: Duration = Duration::from_secs(1_800);
-/// How long the usual latency is measured for.
+/// How long to measure the baseline latency.
 const CALM: Duration = Duration::from_secs(5);
 
 /// A journey with one short timer.
@@ -104,7 +105,7 @@ async fn until_members(client: &Client, name: &str, members: u64) -> Result<()> 
     .await
 }
 
-/// Arms one timer after another, and notes how late the latest one fired. Returns only if it fails.
+/// Arms one timer after another, and records the longest firing delay in `latest`. Returns only on an error.
 async fn watch_timers(client: Client, latest: &mut Duration) -> Result<()> {
     loop {
         let due = Instant::now() + Duration::from_secs(1);
@@ -176,7 +177,7 @@ async fn sweep(server: &Server, customers: u64, page: &mut Page) -> Result<()> {
     .await
 }
 
-/// The other build has no audiences, so it shows what the same signals cost without them.
+/// Measures the CPU cost of signals with 100 audiences. The `--against` build's server has none, and provides the baseline.
 async fn signals(args: &Args, servers: &[Server], page: &mut Page) -> Result<()> {
     let active = ACTIVE.min(args.executions);
     for (what, attribute, target) in [
@@ -184,7 +185,7 @@ async fn signals(args: &Args, servers: &[Server], page: &mut Page) -> Result<()>
         ("touches ten audiences", "score", 1.25),
     ] {
         let mut costs = vec![Vec::new(); servers.len()];
-        // Round 0 wakes the customers.
+        // Round 0 is an unmeasured warm-up that loads the customers.
         for round in 0..=3 * args.rounds {
             for (server, costs) in servers.iter().zip(&mut costs) {
                 let attributes = json!({ attribute: 101 + round });
@@ -214,7 +215,8 @@ async fn preview(server: &Server, page: &mut Page) -> Result<()> {
     }
 }
 
-/// A tenth of the customers join at one moment, once the sweep has stored that time.
+/// Measures a tenth of the customers joining a time-based audience at the same instant. That instant is far enough ahead for the
+/// audience's initial computation to finish first.
 async fn due_together(server: &Server, members: u64, page: &mut Page) -> Result<()> {
     let client = server.client()?.with_deadline(DEADLINE_MAX);
     let lead = 3 * CALM + Duration::from_micros(members * 750);
@@ -230,7 +232,8 @@ async fn due_together(server: &Server, members: u64, page: &mut Page) -> Result<
     beside_signals(&what, members, server, page, work).await
 }
 
-/// On an idle node, the time from the end of `settle` until the journey has started.
+/// Measures how late an idle node starts a journey for a new audience member, counted from the end of the audience's `settle`
+/// period.
 async fn notice(args: &Args, page: &mut Page) -> Result<()> {
     let server = Server::start(args.cluster.setup()).await?;
     let client = server.client()?;

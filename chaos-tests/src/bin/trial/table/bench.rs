@@ -9,7 +9,7 @@ use sojourn_chaos_tests::cluster::Cluster;
 use sojourn_chaos_tests::process::{Server, Setup};
 use std::time::Duration;
 
-/// The nodes of one build.
+/// A cluster that runs one of the builds being measured.
 pub(super) struct Subject {
     pub cluster: Cluster,
     pub cli: Cli,
@@ -22,12 +22,12 @@ pub(super) struct Round {
     pub p99_ms: f64,
     /// Microseconds of the first node's CPU per signal.
     pub cpu: f64,
-    /// The echo's rate just before, or NaN if it was not measured.
+    /// The throughput of the reference echo server just before this round, or NaN if it was not measured.
     pub echo: f64,
 }
 
 impl Subject {
-    /// Starts nodes with neither access control nor linking.
+    /// Starts nodes with access control and identifier linking turned off.
     pub async fn plain(nodes: usize, setup: Setup) -> Result<Subject> {
         let cluster = Cluster::start(nodes, setup).await?;
         let cli = cluster.commands();
@@ -44,7 +44,7 @@ impl Subject {
         Ok(subject)
     }
 
-    /// Starts nodes of each build.
+    /// Starts a cluster for each build being measured.
     pub async fn all(args: &Args, nodes: usize) -> Result<Vec<Subject>> {
         let mut subjects = Vec::new();
         for setup in args.builds() {
@@ -59,7 +59,7 @@ impl Subject {
         Ok(())
     }
 
-    /// The seconds of CPU that all of its nodes have used.
+    /// The total CPU time of the running nodes, in seconds.
     pub fn cpu(&self) -> Result<f64> {
         let nodes = self.cluster.running().into_iter();
         nodes.map(|n| cpu(self.cluster.node(n).process())).sum()
@@ -78,14 +78,14 @@ impl Subject {
         Ok(())
     }
 
-    /// The mean of a figure over its nodes.
+    /// Takes a measurement on each running node, and returns the mean.
     pub fn mean(&self, figure: fn(&Server) -> Result<f64>) -> Result<f64> {
         let nodes = self.cluster.running();
         let figures = nodes.iter().map(|n| figure(self.cluster.node(*n)));
         Ok(figures.sum::<Result<f64>>()? / nodes.len() as f64)
     }
 
-    /// Runs one round, with further flags of `bench signals`.
+    /// Runs one round of `bench signals` with these additional flags.
     pub async fn round(&self, seconds: u64, flags: &str) -> Result<Round> {
         let pid = self.cluster.node(0).process().context("no process")?;
         let line =
@@ -106,11 +106,11 @@ impl Subject {
     }
 }
 
-/// The rounds of each build.
+/// The results of all rounds, grouped by build.
 pub(super) struct Rounds(Vec<Vec<Round>>);
 
 impl Rounds {
-    /// Alternates between the builds.
+    /// Runs the rounds, alternating between the builds so that machine noise affects them equally.
     pub async fn measure(args: &Args, subjects: &[Subject], flags: &str) -> Result<Rounds> {
         let mut all: Vec<Vec<Round>> = subjects.iter().map(|_| Vec::new()).collect();
         for _ in 0..args.rounds {

@@ -1,4 +1,5 @@
-//! A mailing, from the start of the import that triggers it until a relay on this machine has the last email.
+//! Measures email throughput, from the start of the import that triggers the emails until a local relay has received the last
+//! one.
 
 use super::bench::Subject;
 use super::imports::{People, ROWS};
@@ -29,7 +30,7 @@ const LAYOUT: &str = "Colour: #1d4ed8
 Example Shop, 12 Market Street. [Unsubscribe](unsubscribe:)
 ";
 
-/// Four paragraphs with variables and links.
+/// An email template with four paragraphs, each with a variable and a link.
 fn letter() -> String {
     let paragraph = |number| {
         format!(

@@ -9,10 +9,10 @@ use std::ops::Range;
 use std::time::Instant;
 use tempfile::NamedTempFile;
 
-/// The rows of the smaller imports, unless `--rows` is given.
+/// The default number of rows in the smaller imports, which `--rows` overrides.
 pub(super) const ROWS: u32 = 20_000;
 
-/// A journey with a variable and a timer. `entry` is added to its entry.
+/// A journey with a variable and a timer. `entry` is extra YAML for its entry rule.
 fn journey(name: &str, entry: &str) -> String {
     format!(
         "
@@ -61,7 +61,7 @@ impl People {
         Ok(People { file })
     }
 
-    /// Sends each row as a signal of this type, with further flags of `signal import`.
+    /// Imports each row as a signal of type `kind`, passing `flags` to `signal import`.
     pub async fn import(&self, subject: &Subject, kind: &str, flags: &[&str]) -> Result<()> {
         let path = self.file.path().to_str().context("the path is not UTF-8")?;
         let mut words = vec!["signal", "import", path, "--type-const", kind];
@@ -137,7 +137,7 @@ pub(super) async fn identifiers(args: &Args, nodes: usize, page: &mut Page) -> R
 
 pub(super) async fn capped(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
     let rows = args.rows.unwrap_or(ROWS);
-    // There is room for every row.
+    // The cap is high enough that no row is refused.
     let cap = format!(", at_most: {}", 5 * rows);
     let job = async |setup| {
         let subject = Subject::plain(nodes, setup).await?;

@@ -1,4 +1,4 @@
-//! Throughput under a closed loop.
+//! Measures the maximum throughput, with a fixed number of signals in flight.
 
 use super::bench::{Rounds, Subject};
 use super::{Args, Page, Target, redis, size};

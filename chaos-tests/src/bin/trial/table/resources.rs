@@ -33,7 +33,7 @@ fn bytes(server: &Server, field: &str) -> Result<f64> {
 
 pub(super) async fn memory(args: &Args, nodes: usize, page: &mut Page) -> Result<()> {
     let count = args.executions.to_string();
-    // The builds are filled in turn, and each is then idle for the same time.
+    // Create the executions on one build at a time. Each cluster then idles for the same time before its memory is read.
     let turns = Mutex::new(());
     let fill = async |setup| -> Result<(Subject, f64)> {
         let turn = turns.lock().await;

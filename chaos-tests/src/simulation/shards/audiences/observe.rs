@@ -22,10 +22,10 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-/// How long a record may stay due, in microseconds. An owner tries again after a second.
+/// How long a membership update may be overdue, in microseconds. This allows for one retry, which comes after a second.
 const GRACE: i64 = 1_500_000;
 
-/// A shard's records of the workspace, with their hashes.
+/// Reads a shard's customer records in the audience workspace, with the hashes of their keys.
 fn records(shard: &Shard) -> Result<Vec<(u64, CustomerState)>, ReadError> {
     let hashes: Vec<u64> = {
         let state = shard.context.state.lock();
@@ -84,7 +84,7 @@ fn entry(decision: &Decision, catalog: &Catalog) -> Option<Entry> {
     }
 }
 
-/// How many decisions woke an evicted record for its audiences alone.
+/// Counts the decisions that reloaded an evicted customer only to update their audiences.
 fn wakes(decisions: &[Decision]) -> u64 {
     let is_wake = |pair: &&[Decision]| {
         let is_notice = matches!(&pair[1].cause, Cause::Signal(s) if is_internal(&s.r#type));
@@ -99,13 +99,13 @@ impl Simulation {
         groups.filter_map(|g| self.owned_shard(*g)).collect()
     }
 
-    /// The times as of which a record may be up to date now.
+    /// The current time, as a range that allows for clock skew and [`GRACE`].
     fn present(&self) -> RangeInclusive<Time> {
         let bounds = self.bounds();
         Time(bounds.end.1 - bounds.skew - GRACE)..=Time(bounds.end.1 + bounds.skew)
     }
 
-    /// The sweeps that have not finished, and the records that are overdue or being merged.
+    /// Lists the unfinished work: audiences that are still being computed, overdue membership updates and merges in progress.
     pub(in crate::simulation::shards) fn unfinished_audiences(
         &self,
         catalog: &Catalog,
@@ -135,7 +135,7 @@ impl Simulation {
         left
     }
 
-    /// The broken invariants of audiences. Call this once nothing is unfinished.
+    /// Returns the violations of the audience invariants. Call this only after the shards have finished their pending work.
     pub(in crate::simulation) fn judge_audiences(&mut self) -> Vec<String> {
         let Some(common) = self.common.clone().filter(|_| self.plan.audiences > 0) else {
             return Vec::new();

@@ -1,4 +1,4 @@
-//! Stands in for the catalog's reservations under entry caps.
+//! Simulates the catalog's reservations, which enforce limits on journey entries such as `per_day`.
 
 use parking_lot::Mutex;
 use sojourn_cluster::runtime::Rng;
@@ -6,15 +6,13 @@ use sojourn_proto::stored::EntryReservation;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// The tickets that have a place, by journey and counter.
+/// The IDs of the granted reservations, by journey and counter.
 #[derive(Default)]
 pub struct Places(Mutex<BTreeMap<(String, String), BTreeSet<u64>>>);
 
 impl Places {
-    /// Returns whether a ticket has a place. Unless the simulation `is_calm`, the answer is sometimes lost.
-    ///
-    /// # Errors
-    /// The answer was lost, although the place may have been taken.
+    /// Reserves an entry if the limit allows it, and returns whether the ticket holds a reservation. Until the faults end
+    /// (`is_calm`), one call in ten fails as if its response were lost, even if the reservation was made.
     pub async fn reserve(&self, wanted: EntryReservation, is_calm: bool) -> Result<bool, String> {
         tokio::time::sleep(Duration::from_millis(Rng.draw() % 20)).await;
         let mut all = self.0.lock();

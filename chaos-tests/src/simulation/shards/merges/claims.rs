@@ -1,4 +1,5 @@
-//! Crashes between the parts of a claim, which are too close together for random faults to separate often.
+//! Injects crashes between the steps of a claim, in which a router reserves a new identifier for a customer. The steps are so
+//! close together that random crashes would rarely fall between them.
 
 use super::exchange::Exchange;
 use futures::future::BoxFuture;
@@ -9,9 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// One in this many parts is followed by a crash.
+/// One in this many steps of a claim is followed by a crash.
 const CRASH_ONCE_IN: u64 = 8;
-/// The router waits this long for the crash, so that it happens before the next part.
+/// The router waits this long after requesting a crash, so that the crash happens before its next request.
 const CRASH_DELAY: Duration = Duration::from_millis(20);
 
 /// The node to crash.
@@ -19,18 +20,18 @@ const CRASH_DELAY: Duration = Duration::from_millis(20);
 pub enum Victim {
     /// The node that routes the signal.
     Router(NodeId),
-    /// The owner of the record that has just answered.
+    /// The owner of the shard that has just replied.
     Owner(GroupId),
 }
 
-/// The exchange as the router on one node sees it.
+/// Wraps the [`Exchange`] for one router, and sometimes crashes a node while that router is claiming an identifier.
 pub struct Crashing {
     pub exchange: Arc<Exchange>,
     /// The router's node.
     pub node: NodeId,
 }
 
-/// Names the crash that would follow this request, if it succeeded as part of a claim.
+/// If the request was a successful step of a claim, returns the label under which a crash at this point is counted.
 fn crash_after(input: &Input, reply: &Reply) -> Option<&'static str> {
     match (input, reply) {
         (Input::Link(step), Reply::Receipt(_)) => {

@@ -1,5 +1,5 @@
-//! The network between routers and records. Until the faults end, it loses requests and replies, delivers some requests
-//! again much later, and takes some to nodes that may only believe that they own the shard.
+//! The simulated network that carries requests from routers to shards. Until the faults end, it drops requests and replies,
+//! delivers late duplicates, and misroutes some requests to nodes that may be stale owners.
 
 use super::claims::Victim;
 use crate::invariants::simulation::merges::Acknowledged;
@@ -20,18 +20,17 @@ use tokio::sync::mpsc::error::TryRecvError;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
-/// The longest usual delay of a request, and that of its late copy, in microseconds.
+/// The maximum delay of a request, in microseconds. `LATE_DELAY` applies to duplicates.
 const DELAY: u64 = 15_000;
 const LATE_DELAY: u64 = 2_500_000;
 
 type Handler = Arc<dyn Fn(Arc<Shard>) -> BoxFuture<'static, ()> + Send + Sync>;
 
-/// Passes a reply on to its caller if it has arrived or been lost, and returns whether the caller is still waiting.
+/// Polls for one call's reply, and forwards the reply or its loss to the caller. Returns `true` while the reply is pending.
 type Caller = Box<dyn FnMut() -> bool + Send>;
 
 /// A request on its way to a shard.
 pub struct Request {
-    /// The shard's group.
     pub group: GroupId,
     /// Whether it goes to a random node instead of the owner.
     pub is_stray: bool,
@@ -40,23 +39,23 @@ pub struct Request {
     due: u64,
 }
 
-/// What the clients have seen.
+/// The results that the merge workload's clients have received.
 #[derive(Clone, Default)]
 pub struct Books {
     /// The signals that have a receipt.
     pub acknowledged: Vec<Acknowledged>,
-    /// How many other requests of each kind succeeded.
+    /// The numbers of successful manual merges, unlinks and backups.
     pub counts: BTreeMap<&'static str, u64>,
 }
 
-/// The requests in transit.
+/// Carries requests to shards, and their replies back.
 pub struct Exchange {
     shards: u16,
     calm: Arc<AtomicBool>,
-    /// The simulated time, and the requests.
+    /// The current simulated time, and the requests in transit.
     transit: Mutex<(u64, Vec<Request>)>,
-    /// In the order of their calls. A node that crashes drops its tasks in an order that the seed does not determine, so
-    /// they must not wake their callers directly.
+    /// The pending calls, which are polled in order at each step. A crashing node drops its tasks in a nondeterministic order, so
+    /// letting those tasks wake their callers directly would make runs irreproducible.
     callers: Mutex<Vec<Caller>>,
     books: Mutex<Books>,
     crashes: Mutex<Vec<(Victim, &'static str)>>,
@@ -67,7 +66,7 @@ fn is_unlucky(calm: &AtomicBool, once_in: u64) -> bool {
 }
 
 impl Exchange {
-    /// An exchange between this many shards, which is reliable once `calm` is set.
+    /// Creates the network, which stops injecting faults once `calm` is set.
     pub fn new(shards: u64, calm: Arc<AtomicBool>) -> Exchange {
         Exchange {
             shards: u16::try_from(shards).unwrap_or(u16::MAX),
@@ -90,7 +89,7 @@ impl Exchange {
         due
     }
 
-    /// Runs `handle` on a shard at most once, and returns its result unless something was lost.
+    /// Runs `handle` on a shard at most once. Returns `None` if it fails or does not reply in time.
     pub async fn call_once<T, F>(
         &self,
         group: GroupId,
@@ -162,32 +161,30 @@ impl Exchange {
         GroupId::of_shard(shard_of(record.hash, self.shards))
     }
 
-    /// Draws whether a fault occurs. None does after the faults have ended.
+    /// Returns `true` once in `once_in` calls on average, and never after the faults have ended.
     pub fn is_unlucky(&self, once_in: u64) -> bool {
         is_unlucky(&self.calm, once_in)
     }
 
-    /// Asks for a crash at the next step, which is counted as `kind`.
+    /// Requests a crash at the next simulation step. `kind` is its label in the statistics.
     pub fn request_crash(&self, victim: Victim, kind: &'static str) {
         self.crashes.lock().push((victim, kind));
     }
 
-    /// Returns the crashes that were asked for.
     pub fn take_crashes(&self) -> Vec<(Victim, &'static str)> {
         std::mem::take(&mut *self.crashes.lock())
     }
 
-    /// Notes a signal's receipt.
+    /// Records that a signal was acknowledged.
     pub fn acknowledge(&self, signal: Acknowledged) {
         self.books.lock().acknowledged.push(signal);
     }
 
-    /// Counts another request that succeeded.
+    /// Counts a successful operation for the statistics.
     pub fn count(&self, kind: &'static str) {
         *self.books.lock().counts.entry(kind).or_default() += 1;
     }
 
-    /// What the clients have seen so far.
     pub fn books(&self) -> Books {
         self.books.lock().clone()
     }
