@@ -1,5 +1,5 @@
-//! Every target for a moment, without libFuzzer: its seeds, and what slips of a finger make of them. The slips follow from a
-//! fixed number, so a failure comes again; the long runs are libFuzzer's, see `docs/develop/deep-testing.md`.
+//! Briefly runs every fuzz target without libFuzzer, on its seed inputs and on random mutations of them. The random seed is
+//! fixed, so failures are reproducible. For long runs, see `docs/develop/deep-testing.md`.
 
 #[cfg(target_os = "linux")]
 #[path = "short/rendering.rs"]

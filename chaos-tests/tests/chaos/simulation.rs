@@ -1,23 +1,21 @@
-//! Some simulated worlds, each run to its end. Their seeds are fixed: new ones are looked for by the program, see
-//! `docs/develop/deep-testing.md`.
+//! Runs simulations with fixed seeds. To explore new seeds, use the `simulation` binary (`docs/develop/deep-testing.md`).
 
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::simulation::seed::Plan;
 use sojourn_chaos_tests::simulation::{self, Verdict};
 
-/// Seeds that once broke something, and do not any more. A new one is added at the end of the short list, and its first one moves
-/// to the long list, which `.ci/slow simulation` runs.
+/// Regression seeds, each of which once exposed a bug. When you append one, move the first to `KEPT_LONG`, which `.ci/slow
+/// simulation` runs.
 const KEPT: [u64; 3] = [24809, 50197, 50518];
 const KEPT_LONG: [u64; 18] = [
     1, 2, 3, 4, 5, 6, 7, 8, 5397, 10196, 10299, 10456, 10612, 10633, 11288, 11450, 20251, 22247,
 ];
 
-/// The same for worlds of shards, which take longer. There were no operators in them, and nothing was published, when they were
-/// found.
+/// Regression seeds for the slower simulations of shards. They were found before operator commands and publishing were simulated.
 const KEPT_OF_SHARDS: [u64; 1] = [401123];
 const KEPT_OF_SHARDS_LONG: [u64; 7] = [279, 606, 774, 50133, 50202, 100531, 200034];
 
-/// Worlds of shards with operators, or in which versions are published, or both.
+/// Seeds whose simulations of shards include operator commands, new journey versions or both.
 const WITH_COMMANDS: [u64; 2] = [4, 17];
 const WITH_COMMANDS_LONG: [u64; 4] = [4, 17, 700111, 700294];
 
@@ -34,7 +32,7 @@ fn no_world_of_the_long_list_breaks_a_promise() -> Result<()> {
     no_shards_break_a_promise(&KEPT_OF_SHARDS_LONG, &WITH_COMMANDS_LONG)
 }
 
-/// Without what worlds did not know when the kept seeds were found.
+/// Turns off the faults and workloads that were added after the regression seeds were found.
 fn as_found(plan: Plan) -> Plan {
     Plan {
         freezes: 0,
@@ -52,7 +50,7 @@ fn a_world_loses_a_disk_and_restores_its_backups() -> Result<()> {
     let ended = simulation::run(&Plan {
         nodes: 4,
         moves: 0,
-        // a backup takes seconds, and ends with its node
+        // Turn off the faults that stop nodes. A backup takes seconds, so they would rarely let one finish.
         crashes: 0,
         disks: 0,
         histories: 0,
@@ -202,7 +200,7 @@ fn owners_are_replaced_only_when_they_are_gone() -> Result<()> {
     Ok(())
 }
 
-/// Runs a seed's plan, without clock jumps.
+/// Runs a plan, and fails on any violation. The command in the error assumes that the plan has no clock jumps.
 fn ends_clean(plan: &Plan) -> Result<()> {
     let ended = simulation::run(plan)?;
     ensure!(
@@ -225,7 +223,7 @@ fn no_list_breaks_a_promise(seeds: &[u64]) -> Result<()> {
         );
         acknowledged += ended.seen.acknowledged;
     }
-    // a world in which nothing happens proves nothing
+    // Guard against passing because nothing happened.
     ensure!(
         acknowledged > 20 * seeds.len() as u64,
         "only {acknowledged} appends were acknowledged"
@@ -273,7 +271,7 @@ fn no_shards_break_a_promise(without: &[u64], with: &[u64]) -> Result<()> {
         fired += ended.seen.fired;
         settled += ended.seen.settled;
     }
-    // a world in which nothing happens proves nothing
+    // Guard against passing because nothing happened.
     ensure!(
         acknowledged > 30 * worlds
             && again > 3 * worlds

@@ -1,4 +1,4 @@
-//! Short templates that ask for gigabytes, rendered in a process with a memory cap.
+//! Renders short templates that would expand to gigabytes, in a process with a memory limit.
 
 use rand::rngs::SmallRng;
 use rand::{RngExt, SeedableRng};
@@ -6,11 +6,11 @@ use sojourn_fuzz::render_email;
 use sojourn_journey::template::Syntax;
 use std::process::Command;
 
-/// Counts reserved memory too, including 64 MiB for the parser's stack.
+/// The memory limit. It also covers reserved memory, including 64 MiB for the parser's stack.
 const CAP_MIB: usize = 256;
 const RANDOM_TEMPLATES: usize = 24;
 
-/// Runs the calling test again in a capped process, in which `work` is called.
+/// Reruns the calling test in a child process with a memory limit, and calls `work` there.
 fn capped(work: fn()) {
     const CHILD: &str = "FUZZ_MEMORY_IS_CAPPED";
     if std::env::var_os(CHILD).is_some() {
@@ -72,7 +72,7 @@ fn every_step_that_multiplies_its_input_stops_at_the_budget() {
             doubled(30, "{{ nil }}"),
             "{% assign a = [{'a': {'a': {'a': 1}}}, 1] %}".to_owned()
                 + &times(30, "{% assign a = a | concat: a %}"),
-            // No part exceeds the budget by itself.
+            // The template and the layout each fit the rendering budget, but together they exceed it.
             format!(
                 "{copies}{}\n===\n{copies}{{{{ content }}}}",
                 times(2_500, "<ul><li>a")

@@ -44,7 +44,7 @@ async fn rows(client: &Client, workspace: &str, operation: &str) -> Result<Vec<A
     read(client, request).await
 }
 
-/// Leaves a row in the catalog's chain and one in a shard's for each of `count` new customers.
+/// Performs two audited operations for each of `count` new customers: one that a shard records, and one that the catalog records.
 async fn operate(client: &Client, name: &str, count: usize) -> Result<()> {
     for number in 0..count {
         let name = format!("{name}{number}");
@@ -57,14 +57,14 @@ async fn operate(client: &Client, name: &str, count: usize) -> Result<()> {
     Ok(())
 }
 
-/// The rows that [`operate`] leaves.
+/// The audit rows that [`operate`] has produced.
 async fn operated(client: &Client) -> Result<Vec<AuditRow>> {
     let mut all = rows(client, "", "Executions.Hold").await?;
     all.extend(rows(client, "", "Views.Put").await?);
     Ok(all)
 }
 
-/// Exports everything, which fails to verify if any chain has a gap or a broken link.
+/// Exports the whole audit trail, and checks that every hash chain is complete and intact.
 async fn export_verifies(server: &Server) -> Result<String> {
     let file = server.scratch().join("audit.jsonl").display().to_string();
     let cli = server.commands();
@@ -105,14 +105,15 @@ async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Resul
     copy.commands()
         .ends(0, &["cluster", "begin-restored"])
         .await?;
-    // The chains also continue after the state has been rebuilt from the history.
+    // The audit hash chains must also continue after the state has been rebuilt from history.
     copy.kill()?;
     std::fs::remove_dir_all(copy.data().join("checkpoints"))?;
     copy.again().await?;
     operate(&copy.client()?, "third", 2).await?;
     let before = operated(&copy.client()?).await?;
 
-    // A restored cluster has no early log, so the new node gets those rows in snapshots.
+    // A restored cluster has no log entries from before the backup, so the new node must get the older audit rows through
+    // snapshots.
     let mut cluster = Cluster::grow(copy, 2, Setup::default()).await?;
     ensure!(cluster.verify().await?.equal);
     cluster.drain(0).await?;
@@ -131,7 +132,7 @@ async fn audit_rows_survive_a_kill_a_restore_and_a_move_to_a_new_node() -> Resul
     export_verifies(cluster.node(1)).await.map(drop)
 }
 
-/// Makes the trailer fit the lines before it again, as a careful forger would.
+/// Recomputes an export's trailer (row count and checksum) after an edit, as a careful forger would.
 fn resealed(mut lines: Vec<String>) -> Vec<String> {
     lines.pop();
     let sha256 = Sha256::digest(lines.join("\n") + "\n");
@@ -189,7 +190,8 @@ async fn an_audit_export_with_a_changed_or_removed_row_fails_verification() -> R
         says(&verify(lines, 1, &[]).await?, problem)?;
     }
 
-    // The chains of a workspace's export have gaps, so only the cluster can expose a resealed one.
+    // A single workspace's export has legitimate gaps in its hash chains. If a row is removed and the trailer is recomputed, only
+    // an online check against the cluster can detect it.
     cli.ends(0, &["audit", "export", "-o", &file]).await?;
     let own = lines_of(&file)?;
     let shortened = without(own.clone(), view(&own)?);
@@ -323,7 +325,8 @@ async fn a_grant_in_one_workspace_shows_only_its_audit_rows_including_refusals_a
             && find("Audit.List", "ok")?.principal == hold.principal
     );
 
-    // A revoked token's attempt is cluster-wide, and a node that stops appends what it has collected.
+    // The use of a revoked token is recorded in the cluster-wide trail. The node buffers that row, and must flush it when it
+    // stops.
     let id = &viewer[..16];
     run(&admin, 0, &format!("token revoke {id}")).await?;
     run(&viewer, 1, "view list").await?;

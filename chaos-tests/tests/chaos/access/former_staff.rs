@@ -1,4 +1,4 @@
-//! A colleague who is disabled or removed is sent nothing more, and somebody notices.
+//! A team member who is disabled or removed receives nothing more, and actions addressed to them raise an incident.
 
 use crate::access::offboarding::command;
 use crate::access::people::{WAIT, accept, invitation};
@@ -53,7 +53,7 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     guarded.workspace("other").await?;
     join().await?;
     admin.grant_person("other", ADA, "standard").await?;
-    // Another workspace's removal has no effect here.
+    // Removing a person from another workspace has no effect on this one.
     admin
         .invite(invitation("other", "sales@example.com", "standard"))
         .await?;
@@ -95,7 +95,7 @@ async fn emails_tasks_and_reports_stop_when_a_colleague_leaves() -> Result<()> {
     let deleted = lead("deleted", false).await?;
     says(&format!("{:?}", deleted.incident), "no longer a member")?;
 
-    // Her earlier task stays open, and a retry opens a failed one, so both can be reassigned.
+    // Ada's existing task stays open, and retrying the failed task opens it, so both can be reassigned.
     send(
         &admin,
         signal("lead.created", &customer("member"), "again").attributes(&json!({ "size": 1 }))?,

@@ -57,7 +57,7 @@ async fn a_released_cluster_stays_open_until_access_is_enabled() -> Result<()> {
 
     let root = new_token(&open.with_workspace("*"), "root", "super_admin").await?;
     let sender = new_token(&open, "shop", "sender").await?;
-    // An open cluster already enforces the tokens that it is given.
+    // Even before access control is enabled, a request that carries a token is limited to that token's permissions.
     says(
         &ends(&cli, &sender, 1, &["journey", "list"]).await?,
         "journeys.read",
@@ -122,7 +122,7 @@ async fn a_new_cluster_can_be_guarded_from_the_start() -> Result<()> {
         me.guarded && (23..24).contains(&(left / 3_600_000_000)),
         "{me:?}"
     );
-    // A restart does not bring a revoked first token back.
+    // A restart must not recreate the initial token after it has been revoked.
     first
         .with_workspace("*")
         .revoke_token(&me.credential, "test")
@@ -181,7 +181,7 @@ async fn rotation_loses_no_call_and_revocation_reaches_every_node() -> Result<()
     let mut workers = Vec::new();
     for place in 0..3 {
         let node = guarded.cluster.node(place);
-        // The actor is set once, whichever node forwards the request.
+        // The account's name is added to the actor exactly once, even if the request is forwarded to another node.
         let name = format!("via-{place}");
         let view = connect(&node.url(), &new)?
             .put_view(&name, "/paths", 0, "ann")

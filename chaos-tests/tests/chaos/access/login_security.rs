@@ -21,7 +21,7 @@ use std::time::{Duration, SystemTime};
 
 const ADA: &str = "ada@example.com";
 
-/// The code that an authenticator app shows this many steps of 30 seconds from now.
+/// The TOTP code that an authenticator app will show `ahead` 30-second steps from now.
 fn app_code(key: &str, ahead: u64) -> Result<String> {
     let alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
     let values = key.chars().filter_map(|letter| alphabet.find(letter));
@@ -54,7 +54,7 @@ async fn join(guarded: &Guarded, email: &str) -> Result<Client> {
     guarded.client(&accept(guarded, &link).await?)
 }
 
-/// Turns on Ada's codes, and returns the key and the recovery codes.
+/// Enables one-time codes for Ada, and returns her authenticator key and recovery codes.
 async fn enable_codes(ada: &Client) -> Result<(String, Vec<String>)> {
     let key = ada.generate_authenticator_key(ADA).await?.key;
     let request = EnableOneTimeCodesRequest {
@@ -186,7 +186,7 @@ async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()>
         visitor.request_password_reset(email).await?;
     }
     let link = emailed_code(1).await?;
-    // Asking changes nothing for someone who knows their password.
+    // Requesting a reset does not invalidate the current password.
     visitor.login(with_code(PASSWORD, &recovery[0])).await?;
     let reset = async |code: &str| {
         let request = AcceptInvitationRequest {
@@ -213,7 +213,7 @@ async fn an_emailed_reset_link_works_once_and_still_needs_a_code() -> Result<()>
             .contains(ADA)
     );
 
-    // A shorter session length applies to the sessions that are open.
+    // Shortening the session length also affects existing sessions.
     visitor.request_password_reset(ADA).await?;
     let second = emailed_code(2).await?;
     visitor.invitation(&second).await?;

@@ -31,7 +31,7 @@ pub async fn trail(guarded: &Guarded, flags: &str) -> Result<String> {
 
 #[tokio::test]
 async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_them() -> Result<()> {
-    // Some of the calls, and some of the tasks, are on another node.
+    // With two nodes, some requests are forwarded and some tasks are on the other node.
     let guarded = Guarded::start_with(2, Setup::default()).await?;
     let (root, admin) = (guarded.root.as_str(), guarded.admin()?);
     let as_root = async |line: &str| command(&guarded, root, line).await;
@@ -54,7 +54,7 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
     as_ada("account create deploy --profile admin").await?;
     let first = as_ada("token new deploy --expires never").await?;
     let first = first["token"].as_str().context("no token")?;
-    // A token that her token created is hers too.
+    // A token created with one of Ada's tokens is also attributed to her.
     let second = command(&guarded, first, "token new deploy").await?;
     let unrelated = as_root("token new deploy").await?;
     let listed = guarded.ends(root, 0, &["token", "list"]).await?;
@@ -67,7 +67,7 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
         .invite(invitation("default", "bo@example.com", "admin"))
         .await?;
 
-    // A link that she kept must not undo a demotion.
+    // Once Ada is demoted, the admin invitation that she issued must stop working, or she could use it to regain access.
     admin.grant_person("default", ADA, "standard").await?;
     assert!(accept(&guarded, &hers.link).await.is_err());
     admin.grant_person("default", ADA, "admin").await?;
@@ -111,7 +111,7 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
     let alerts = as_root("alert settings").await?;
     assert_eq!(alerts["recipients"], json!([]));
 
-    // Her address finds the rows of both accounts that have had it.
+    // Searching by Ada's address finds the audit rows of both her removed account and her new one.
     join(&guarded, "default", ADA, "standard").await?;
     as_root("account delete deploy").await?;
     let rows = trail(&guarded, "--actor ada@example.com").await?;
@@ -134,7 +134,7 @@ async fn nothing_of_a_removed_person_keeps_working_and_the_trail_still_names_the
             .contains("People.Remove")
     );
 
-    // The console asks this before it shows the login page.
+    // The console calls `WhoAmI` before it shows the login page, so that refusal must not clutter the audit trail.
     let visitor = sojourn_client::Client::builder(guarded.server().url());
     let asked = visitor.no_token().connect_lazy()?.who_am_i().await;
     assert_eq!(cause(asked), "no_credentials");
@@ -171,7 +171,7 @@ async fn another_workspace_gains_nothing_until_its_invitation_is_accepted() -> R
         "no_person"
     );
 
-    // Her own administrator is still in charge of the account.
+    // While the invitation is pending, the administrator of Ada's original workspace can still manage her account.
     let login = async || {
         anonymous(&guarded)?
             .login(credentials(ADA, PASSWORD))

@@ -233,7 +233,7 @@ async fn the_first_administrator_invites_a_colleague_on_the_command_line() -> Re
             &["account", "delete", "root", "--cluster"],
         )
         .await?;
-    // Someone who has only been invited cannot take over.
+    // An invited super administrator does not count until they accept, so Kim is still the last one.
     terminal(
         server,
         &kim,
@@ -289,7 +289,7 @@ async fn wrong_passwords_are_throttled_and_reveal_nothing() -> Result<()> {
     refusals.dedup();
     assert_eq!(refusals.len(), 1, "{refusals:?}");
 
-    // The SDK waits out the delay.
+    // The SDK waits until the delay imposed by the failed logins has passed.
     let second = anonymous(&guarded)?
         .login(credentials("ADA@example.com", PASSWORD))
         .await?;
@@ -374,7 +374,8 @@ async fn a_workspace_administrator_cannot_reach_beyond_the_workspace() -> Result
     );
     assert_eq!(ada.current_person().await?.grants.len(), 1);
 
-    // A link for someone who is invited elsewhere would be a way into that workspace.
+    // Bob has a pending invitation to another workspace. A second invitation link would let this administrator claim his account
+    // and enter that workspace.
     let pending = neighbour
         .invite(invitation("other", "bob@example.com", "admin"))
         .await?;
@@ -386,7 +387,7 @@ async fn a_workspace_administrator_cannot_reach_beyond_the_workspace() -> Result
         ),
         "escalation"
     );
-    // The neighbour may have kept the link, so it must not gain later grants.
+    // The other workspace's administrator may have kept Bob's invitation link, so a new grant must invalidate it.
     let replaced = root
         .grant_person("*", "bob@example.com", "super_admin")
         .await?;
@@ -401,7 +402,7 @@ async fn a_workspace_administrator_cannot_reach_beyond_the_workspace() -> Result
         "escalation"
     );
 
-    // Nor may an account that the neighbour has registered under someone else's address.
+    // That administrator could also register an account under someone else's address. It must not gain access to this workspace.
     let squatted = neighbour
         .invite(invitation("other", "ceo@example.com", "standard"))
         .await?;

@@ -39,7 +39,7 @@ const PUBLIC: &[&str] = &[
     "Logins/GenerateKey",
 ];
 
-/// The reasons that the access check gives, as opposed to a handler.
+/// The error reasons that come from the access check rather than from an RPC's handler.
 const REFUSALS: [&str; 4] = [
     "no_credentials",
     "permission_denied",
@@ -49,7 +49,7 @@ const REFUSALS: [&str; 4] = [
 
 struct Rpc {
     path: String,
-    /// The rule's name in the table.
+    /// The name of the RPC's access rule in its `register.rs`.
     rule: String,
     /// A request that has nothing but the workspace `acme`, if it has that field.
     request: Bytes,
@@ -62,7 +62,7 @@ impl Rpc {
     }
 }
 
-/// The rule of each row, by the service's name in lower case and the method's name.
+/// Parses each RPC's access rule from the registrations, keyed by lower-case service name and method name.
 fn rules() -> HashMap<(&'static str, &'static str), &'static str> {
     let (mut service, mut rules) = ("", HashMap::new());
     for line in REGISTRATIONS.lines().map(str::trim) {
@@ -120,7 +120,7 @@ fn rpcs() -> Result<Vec<Rpc>> {
             });
         }
     }
-    // This permission removes the workspace that the others use.
+    // Test workspace deletion last, because the other RPCs need the workspace.
     rpcs.sort_by_key(|rpc| rpc.permission() == Some(Permission::WorkspaceDelete));
     Ok(rpcs)
 }
@@ -263,7 +263,8 @@ async fn a_sender_records_opt_outs_but_cannot_manage_the_list() -> Result<()> {
     let admin = guarded.admin()?;
     ensure!(admin.remove_suppression(remove[2], None, "test").await? == 1);
 
-    // Only someone who may manage the list can stop `required` messages.
+    // A bounce also blocks `required` messages, so importing one needs permission to manage suppressions. Otherwise, it counts as
+    // an unsubscribe.
     let file = guarded.server().scratch().join("orders.csv");
     std::fs::write(&file, "email,email_bounced\nann@example.org,true\n")?;
     let import = format!(
@@ -369,7 +370,7 @@ async fn every_route_holds() -> Result<()> {
     for path in ["/health", "/ready", "/ready/node"] {
         ensure!(server.http(path).await?.0 == 200, "{path}");
     }
-    // These check a secret in the URL instead.
+    // These routes authenticate with a secret in the URL instead of a token.
     let (status, text) = http(server, "POST /hooks/sjw_unknown", "", &[], "{}").await?;
     ensure!(status == 404, "{text}");
     let (status, text) = http(server, "GET /mail/u/unknown", "", &[], "").await?;

@@ -78,7 +78,7 @@ async fn the_audit_trail_and_the_login_throttle_see_the_client_behind_a_trusted_
     let expected = [STRANGER, "203.0.113.1", "203.0.113.2", "203.0.113.3"];
     assert_eq!(addresses, BTreeSet::from(expected));
 
-    // Guesses count when they arrive, so a burst exceeds the five free attempts however slow the machine is.
+    // Login attempts are counted on arrival, so a burst of eight exceeds the limit of five however slow the machine is.
     let guess = async |at: usize, route: (&str, &str)| {
         let body = json!({ "email": "ada@example.com", "password": "not the password" });
         call(nodes[at % 2], route, ("people/login", ""), body).await

@@ -42,7 +42,8 @@ async fn a_joining_node_enforces_the_current_rules_from_its_first_response() -> 
     open.enable_access(false, "test").await?;
 
     let mut joined = Vec::new();
-    // With the setting, a node that saw the founder alone in an open cluster would try to guard it, and exit.
+    // Also test with `access.enabled` set. A joining node that acted on the catalog's early state would try to enable access
+    // control itself, and exit.
     for enabled in ["false", "true"] {
         let mut node = Server::new(joining(&founder).env("SOJOURN_ACCESS__ENABLED", enabled))?;
         node.launch()?;
@@ -61,7 +62,7 @@ async fn a_joining_node_enforces_the_current_rules_from_its_first_response() -> 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn a_node_that_crashes_as_access_is_enabled_does_not_come_back_open() -> Result<()> {
-    // The window is a few milliseconds long, so a single kill often misses it.
+    // The race lasts only a few milliseconds, so a single attempt often misses it.
     for _ in 0..5 {
         crash_as_access_is_enabled().await?;
     }
@@ -78,8 +79,8 @@ async fn crash_as_access_is_enabled() -> Result<()> {
         Ok(report.filter(|report| report.obstacles.is_empty()))
     })
     .await?;
-    // The follower's log records a commit a moment after it is applied, and before the request returns. The kill must
-    // come in between.
+    // The follower applies the change shortly before its log records the commit. The kill must fall between the two, so watch for
+    // the marker file instead of awaiting the request.
     let enabling = tokio::spawn(async move { open.enable_access(false, "test").await });
     let marker = follower.data().join("rules");
     let guarded = async {
@@ -94,7 +95,7 @@ async fn crash_as_access_is_enabled() -> Result<()> {
     enabling.abort();
 
     follower.launch()?;
-    // Without the founder, it either knows that the cluster is guarded or keeps waiting.
+    // While the founder is down, the follower must either require credentials or be unavailable.
     for _ in 0..30 {
         let status = status(&follower, "").await.ok();
         ensure!(matches!(status, None | Some(401 | 503)), "{status:?}");

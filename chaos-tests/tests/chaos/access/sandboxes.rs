@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-/// Has every kind of action, and ends once the call is done and the `signal` action has come back.
+/// A journey with every kind of action. It ends once the call has finished and its own signal has arrived.
 const EVERYTHING: &str = r#"
 journey: everything
 entry: [{ on: shop.ordered }]
@@ -53,7 +53,7 @@ operations:
 
 const THANKS: &str = "Subject: Thanks, {{ customer.id }}\n\nWe have your order.\n";
 
-/// The outgoing actions in [`EVERYTHING`].
+/// The number of outgoing actions in [`EVERYTHING`].
 const OUTGOING: usize = 8;
 
 async fn install(client: &Client, url: &str) -> Result<()> {
@@ -149,7 +149,7 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
         .await?;
     ensure!(!test.inbox_id.is_empty(), "{test:?}");
 
-    // Actions are pending when their owner dies, and the next owner takes them over.
+    // Kill an owner while actions are pending. The next owner must keep them inside the sandbox too.
     let names: Vec<String> = (0..30).map(|n| format!("c{n}")).collect();
     futures::future::try_join_all(names.iter().map(|name| order(&sandbox, name))).await?;
     cluster.kill(cluster.busiest().await?)?;
@@ -160,7 +160,7 @@ async fn nothing_leaves_a_sandbox_even_when_a_node_is_killed() -> Result<()> {
     ensure!(endpoint.got().is_empty(), "{:?}", endpoint.got());
     ensure!(leaked_calls.load(Ordering::Relaxed) == 0);
 
-    // The same journey reaches all three outside the sandbox, so the silence above means something.
+    // As a control, check that the same journey reaches the relay, the endpoint and the worker outside the sandbox.
     order(&real, "bo").await?;
     eventually("the real actions arrive", || {
         relay.got().len() == 1

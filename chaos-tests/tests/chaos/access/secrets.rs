@@ -16,7 +16,7 @@ use std::fs::File;
 
 const OLD_KEY: &str = "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=";
 const NEW_KEY: &str = "Hx4dHBsaGRgXFhUUExIREA8ODQwLCgkIBwYFBAMCAQA=";
-/// Every value contains this word.
+/// Every secret value contains this marker, so that leaks can be found.
 const MARKER: &str = "Zq7confidential";
 const DEFINITION: &str = "auth: { header: { name: x-key } }";
 const JOURNEY: &str = "
@@ -84,7 +84,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     let [token, new_token, signing, sender] =
         ["token", "new-token", "signing", "sender"].map(|what| format!("{what}-{MARKER}"));
 
-    // Nothing is stored that a node could not decrypt.
+    // A secret is refused unless every node has the key to decrypt it.
     until_output(&cli, "cluster status", "cannot read the key file", true).await?;
     says(&set(&cli, 1, "token", &token).await?, "key")?;
     write_keys(OLD_KEY, NEW_KEY)?;
@@ -97,7 +97,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     )?;
     says(&set(&cli, 1, "token", "  \n").await?, "blank")?;
 
-    // A secret can be named before it is set, and requests wait for it.
+    // An endpoint can refer to a secret that is not set yet. Its requests wait until it is.
     let definition = files.write("api.yaml", DEFINITION)?;
     let put = format!(
         "endpoint put api --url {} --file {definition} --credential token=secret:token --secret-file secret:signing \
@@ -172,7 +172,7 @@ async fn stored_secrets_are_used_and_survive_a_rotation_but_are_never_revealed()
     );
     delivery_gets(&sender, 200).await?;
 
-    // Files name secrets without holding them.
+    // Pulled definition files contain the names of secrets, but not their values.
     let (pulled, backup) = (files.path("pulled"), files.path("backup"));
     run(&cli, 0, &format!("pull {pulled}")).await?;
     let endpoint = std::fs::read_to_string(files.path("pulled/endpoints/api.yaml"))?;

@@ -180,7 +180,7 @@ async fn people_follow_their_provider_through_changes_of_address_and_groups() ->
     assert_eq!(grants, ["admin in default", "developer in other"]);
     assert_eq!(session.people("default").await?.len(), 1);
 
-    // An address alone never leads to an account.
+    // A matching or unverified email address is not enough to get into an account.
     let impostor = json!({ "sub": "u2", "email": "lovelace@example.com", "groups": ["marketing"] });
     assert_refused(
         provider.login(&guarded, impostor).await,
@@ -219,7 +219,7 @@ async fn people_follow_their_provider_through_changes_of_address_and_groups() ->
     );
     assert!(session.current_person().await.is_err());
 
-    // An invitation gives what no rule can, and rules leave it alone.
+    // An invitation can grant `super_admin`, which the provider's group rules cannot. Later logins must keep that grant.
     let invited = root
         .invite(invitation("*", "kim@example.com", "super_admin"))
         .await?;

@@ -21,7 +21,7 @@ const WITHIN: Duration = Duration::from_secs(60);
 pub const JOURNEY: &str = "journey: welcome\nentry: [{ on: web.signup }]\n\
     stages: [{ stage: new, transitions: [{ to: done, on: web.paid }] }, { stage: done, end: paid }]\n";
 
-/// Starts a server without asking its HTTP port, which may require TLS.
+/// Starts a server without polling `/ready`, because its HTTP port may require TLS.
 async fn start(setup: Setup) -> Result<Server> {
     let mut server = Server::new(setup)?;
     server.launch()?;
@@ -142,7 +142,7 @@ async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
         for place in 0..2 {
             cluster.stop(place).await?;
             cluster.again(place).await?;
-            // With two nodes, every signal needs both.
+            // A two-node cluster needs both nodes for a majority, so this signal proves that they can communicate.
             let name = format!("{peer_plain}-{place}");
             send(&plain, signal("web.signup", &customer(&name), &name)).await?;
             // Only the first node to switch has a peer without TLS.
@@ -172,7 +172,8 @@ async fn a_cluster_switches_to_tls_one_node_at_a_time() -> Result<()> {
     Ok(())
 }
 
-/// A worker sets `SOJOURN_KEY` to the idempotency key, which its program's commands must not take for a private key file.
+/// A worker passes the idempotency key to its program in `SOJOURN_KEY`. If that program runs `sojourn`, the CLI must not mistake
+/// the variable for the path of a TLS key.
 async fn commands_work_inside_a_worker(
     server: &Server,
     ca: &Authority,
@@ -339,7 +340,7 @@ async fn the_admin_socket_works_in_a_deep_directory_and_after_a_kill() -> Result
         .await?;
         let mode = socket.metadata()?.permissions().mode();
         assert_eq!(mode & 0o777, 0o600);
-        // The scheduled backup has neither a token nor the CA's certificate.
+        // Scheduled backups must work without a token or the CA's certificate.
         until("a backup exists", WITHIN, async || {
             let check = admin.command(["backup", "check", "--from", &text(&backups)])?;
             Ok(exits(0, check).await.ok())

@@ -1,4 +1,4 @@
-//! What the owner's actions must not do: repeat forever, or let one dead endpoint hold up the others.
+//! Actions are not repeated after a customer re-enters, and an unresponsive endpoint does not block other work.
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
@@ -9,7 +9,7 @@ use sojourn_client::Client;
 use sojourn_client::wire::Endpoint;
 use std::time::Duration;
 
-/// The last stage owes a webhook, and a customer who has left may enter again.
+/// A journey whose end stage sends a webhook, and which customers can re-enter.
 const GOODBYE: &str = r#"
 journey: goodbye
 entry: [{ on: g.start }]
@@ -43,7 +43,7 @@ async fn what_an_ended_run_owes_is_done_once_though_the_customer_entered_again()
     let client = server.client()?;
     endpoint(&client, "parting", hook.url(), 300).await?;
     publish(&client, GOODBYE).await?;
-    // the first attempts fail, so that the customer is back before the action is done
+    // Fail the first two attempts, so that the customer re-enters while the webhook is still pending.
     hook.answer_next(&[500, 500]);
     let who = customer("zoë");
     send(&client, signal("g.start", &who, "1")).await?;
@@ -59,7 +59,7 @@ async fn what_an_ended_run_owes_is_done_once_though_the_customer_entered_again()
         async || Ok(hook.got().iter().any(|g| g.answered == 200).then_some(())),
     )
     .await?;
-    // a second delivery would follow at once, and forever: the run's next action comes after all that
+    // Wait for the second execution's webhook. Any wrongly repeated delivery of the first would have arrived by then.
     send(&client, signal("g.leave", &who, "4")).await?;
     until(
         "the second run's is too",
@@ -73,7 +73,7 @@ async fn what_an_ended_run_owes_is_done_once_though_the_customer_entered_again()
     Ok(())
 }
 
-/// A timer of two seconds beside a webhook to an endpoint that never answers.
+/// A stage with both a two-second timer and a webhook to an endpoint that never responds.
 const STUCK: &str = r#"
 journey: stuck
 entry: [{ on: s.start }]
@@ -92,7 +92,7 @@ stages:
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn an_endpoint_that_hangs_holds_up_no_timer_and_no_other_endpoint() -> Result<()> {
-    // it accepts connections and says nothing
+    // This listener accepts connections but never responds.
     let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
     let url = format!("http://{}/", silent.local_addr()?);
     let hook = Hook::listen(b"none").await?;

@@ -1,4 +1,4 @@
-//! How an endpoint is spared: its rate, its circuit breaker, and the order of what waits for it.
+//! Endpoint rate limits and circuit breakers, and the order of queued webhooks.
 
 use crate::support::{customer, execution, json, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -74,7 +74,7 @@ async fn what_waits_for_the_rate_keeps_its_order_and_outlives_a_kill() -> Result
     };
     let (mut server, hook, client) = begun(setup, one_at_a_time).await?;
     let names: Vec<String> = (0..80).map(|n| format!("c{n}")).collect();
-    // On a busy machine, the signals arrive too slowly to form a queue.
+    // Pause sending to build up a queue. On a busy machine, the signals alone would arrive too slowly for that.
     client
         .pause_sending(SendingScope::Workspace, "backlog", "ann")
         .await?;
@@ -96,7 +96,8 @@ async fn what_waits_for_the_rate_keeps_its_order_and_outlives_a_kill() -> Result
     let order: Vec<&str> = got.iter().filter_map(|g| g.body["who"].as_str()).collect();
     let sent: Vec<&str> = names.iter().map(String::as_str).take(order.len()).collect();
     ensure!(order == sent, "they arrived as {order:?}");
-    // a second's worth at once, then the rate; what arrives first may have been under way for a while
+    // The limiter allows a burst of one second's requests, and then the steady rate. The slack allows for a delayed first
+    // request.
     let slack = 0.2;
     for (n, one) in got.iter().enumerate().skip(rate as usize) {
         let seconds = (one.at - got[0].at) as f64 / 1e6;
@@ -116,7 +117,7 @@ async fn what_waits_for_the_rate_keeps_its_order_and_outlives_a_kill() -> Result
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn more_than_the_queue_holds_waits_in_order_all_the_same() -> Result<()> {
-    // the first is sent, and no other within the hour
+    // At this rate, only the first webhook is sent, and the rest stay queued.
     let shut = Endpoint {
         rate: 0.001,
         concurrency: 1,
@@ -179,7 +180,7 @@ async fn an_open_breaker_lets_one_try_and_waiting_is_no_attempt() -> Result<()> 
     ensure!(open.failures >= 3 && open.open_until.is_some(), "{open:?}");
     ensure!(open.error.contains("503"), "{open:?}");
     ensure!(open.waiting > 0, "{open:?}");
-    // seen by users and by programs
+    // The breaker's state appears in the CLI's JSON and table output, and in the metrics.
     let listed = json(&server.run(["endpoint", "list", "--json"]).await?)?;
     let breaker = &listed[0]["state"]["breaker"];
     ensure!(breaker == "open" || breaker == "half_open", "{listed}");
@@ -199,7 +200,7 @@ async fn an_open_breaker_lets_one_try_and_waiting_is_no_attempt() -> Result<()> 
         .with_context(|| metrics.clone())?;
     ensure!(waiting > 0, "{metrics}");
 
-    // one to a pause
+    // An open breaker lets one trial request through per pause.
     let before = hook.got();
     until("three trials", Duration::from_secs(20), async || {
         Ok((hook.got().len() >= before.len() + 3).then_some(()))
@@ -221,7 +222,7 @@ async fn an_open_breaker_lets_one_try_and_waiting_is_no_attempt() -> Result<()> 
     ensure!(closed.breaker() == Breaker::Closed, "{closed:?}");
     ensure!(closed.failures == 0 && closed.error.is_empty());
     ensure!(closed.done == names.len() as u64, "{closed:?}");
-    // every attempt that is in the timelines was sent, and nothing that waited is
+    // The timelines must count only requests that were sent. Waiting for the breaker is not an attempt.
     let mut attempted = 0;
     for name in &names {
         let who = customer(name);
@@ -261,7 +262,7 @@ async fn a_repaired_endpoint_gets_what_waited_at_once() -> Result<()> {
         Ok((state(&client).await?.breaker() == Breaker::Open).then_some(()))
     })
     .await?;
-    // an hour would be too long to wait for
+    // Updating the endpoint must close the breaker without waiting for its one-hour pause.
     let repaired = Hook::listen(b"none").await?;
     let put = server
         .run([
@@ -381,7 +382,7 @@ async fn without_ca_certificates_only_https_fails_and_says_so_until_there_are_so
     ensure!(without.contains("has none"), "{without}");
     ensure!(without.contains("No CA certificates"), "{without}");
 
-    // any will do: what listens there speaks no TLS
+    // Any CA certificate will do, because the receiver does not speak TLS. Only the error message should change.
     let installed = rcgen::generate_simple_self_signed(["ca".to_owned()])?;
     std::fs::write(&path, installed.cert.pem())?;
     let with = error("installed").await?;

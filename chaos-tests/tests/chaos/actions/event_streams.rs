@@ -43,7 +43,7 @@ async fn order(client: &Client, who: &str, steps: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// An endpoint that keeps the events which it accepts.
+/// A webhook receiver that records the events that it accepts.
 struct Receiver {
     api: MockApi,
     is_down: Arc<AtomicBool>,
@@ -51,7 +51,7 @@ struct Receiver {
 }
 
 impl Receiver {
-    /// Starts it, and saves it as the endpoint `sink`.
+    /// Starts the receiver, and registers it as the endpoint `sink`.
     async fn start(cli: &Cli, flags: &str) -> Result<Receiver> {
         let is_down = Arc::new(AtomicBool::new(false));
         let accepted = Arc::<parking_lot::Mutex<Vec<_>>>::default();
@@ -89,7 +89,7 @@ impl Receiver {
         own.map(|(_, event)| event.clone()).collect()
     }
 
-    /// Waits for a number of different events, and returns the first arrival of each.
+    /// Waits for `count` distinct events, and returns them without duplicates.
     async fn until(&self, stream: &str, count: usize) -> Result<Vec<Value>> {
         let what = format!("{count} events of {stream}");
         let waited = until(&what, WHOLE, async || {
@@ -116,7 +116,7 @@ fn summaries(events: &[Value], who: &str) -> Vec<String> {
     own.map(summary).collect()
 }
 
-/// Waits until a stream's status is as wanted.
+/// Waits until a stream's status satisfies `is_wanted`.
 async fn status(
     client: &Client,
     name: &str,
@@ -185,7 +185,7 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     ensure!(request.header("webhook-signature") == format!("v1,{signature}"));
     run(cli, 0, "stream delete ends").await?;
 
-    // While it is paused, a held execution moves on, another is migrated, and a third is erased.
+    // While the stream is paused, one execution is held and resumed, another is migrated, and a third customer is erased.
     run(cli, 0, "stream pause all").await?;
     let paused_at = now();
     order(client, "held", &["placed"]).await?;
@@ -207,7 +207,7 @@ async fn a_stream_is_filtered_signed_paused_and_rewound() -> Result<()> {
     status(client, "all", |info| info.lag_ms > lag_ms + 1_200).await?;
     ensure!(sink.all("all").len() == 4);
 
-    // The endpoint's response repeats the events, which must not reach the catalog.
+    // The endpoint's error response echoes the events. That customer data must not be stored in the stream's last error.
     sink.set_down(true);
     run(cli, 0, "sending resume").await?;
     let info = status(client, "all", |i| i.state() == EventStreamState::Failing).await?;

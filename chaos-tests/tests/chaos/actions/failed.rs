@@ -1,4 +1,4 @@
-//! Actions that failed: kept over a kill, tried again or skipped by hand, once, also when the execution has ended.
+//! Failed actions survive a crash, and can be retried or skipped manually, even after their execution has ended.
 
 use crate::support::{customer, execution, happened, json, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -9,7 +9,7 @@ use sojourn_client::wire::event::What;
 use sojourn_client::wire::{Endpoint, Status};
 use sojourn_client::{Client, Code, Command, Identifier};
 
-/// It goes on when its action is done, by the node or by a user.
+/// A journey that waits for the result of a webhook.
 const SCORE: &str = r#"
 journey: score
 entry: [{ on: a.start }]
@@ -26,7 +26,7 @@ stages:
     end: skipped
 "#;
 
-/// It ends, and then its last action fails.
+/// A journey whose end stage sends a webhook, which can therefore fail after the execution has ended.
 const GOODBYE: &str = r#"
 journey: goodbye
 entry: [{ on: g.start }]
@@ -57,7 +57,7 @@ async fn begun(text: &str, setup: Setup) -> Result<(Server, Hook, Client)> {
     Ok((server, hook, client))
 }
 
-/// Waits until one action of a customer has failed; gives its number.
+/// Waits until the customer has one failed action, and returns its number.
 async fn until_failed(client: &Client, who: &Identifier, journey: &str) -> Result<u64> {
     let found = until_execution(client, who, journey, "has a failed action", |e| {
         e.failed.len() == 1
@@ -102,7 +102,7 @@ async fn killed_between_failure_and_retry_it_is_retried_under_its_key() -> Resul
     let before = hook.got().len();
     ensure!(before == 4, "two attempts each: {before}");
 
-    // users see it, and what to type
+    // `execution show` lists the failure, and `execution why` explains how to resolve it.
     let shown = server.run(["execution", "show", &kept.id]).await?;
     let text = String::from_utf8(shown.stdout)?;
     let line = format!("failed     action {number} webhook scoring, 2 attempts");
@@ -112,7 +112,7 @@ async fn killed_between_failure_and_retry_it_is_retried_under_its_key() -> Resul
     let sentence = format!("retry or skip manually: failed action {number} (stage/one/enter/0");
     ensure!(text.contains(&sentence), "{text}");
 
-    // a retry fails again: numbered on, under the same key
+    // A manual retry fails too. It continues the attempt count and keeps the idempotency key.
     let number_text = number.to_string();
     let retry = [
         "execution",
@@ -133,7 +133,7 @@ async fn killed_between_failure_and_retry_it_is_retried_under_its_key() -> Resul
         e.failed.first().is_some_and(|f| f.attempts == 4)
     })
     .await?;
-    // the same command is the same command: nothing more is tried
+    // Repeating the command with the same ID causes no further attempts.
     let second = json(&server.run(retry).await?)?;
     ensure!(second["duplicate"] == true, "{second}");
     ensure!(execution(&client, &who, "score").await?.events == again.events);
@@ -155,7 +155,7 @@ async fn killed_between_failure_and_retry_it_is_retried_under_its_key() -> Resul
     ensure!(mine.iter().all(|g| g.key == mine[0].key), "{mine:?}");
     commit_then_act(&client, &who, "score", &got).await?;
 
-    // a receiver that remembers the old key as done is shown another, and still after a kill
+    // A retry can request a new idempotency key, for receivers that would ignore the old one. The new key must survive a crash.
     let there = latest(&other, "score");
     hook.answer_next(&[500]);
     client
@@ -175,7 +175,7 @@ async fn killed_between_failure_and_retry_it_is_retried_under_its_key() -> Resul
     ensure!(keys.len() == 2, "the old key and the new: {keys:?}");
     commit_then_act(&client, &other, "score", &got).await?;
 
-    // it is settled now
+    // The action has succeeded, so another retry is refused.
     let (conflict, text) = code(
         client
             .retry_action(&there, others, false, &command("late"))
@@ -257,12 +257,12 @@ async fn an_ended_execution_keeps_what_failed_until_a_user_looks() -> Result<()>
     until_failed(&client, &bob, "goodbye").await?;
     let first = execution(&client, &ann, "goodbye").await?;
     ensure!(first.status() == Status::Completed, "{first:?}");
-    // a later run begins, and the node dies
+    // The failed action must survive both a re-entry and a crash.
     send(&client, signal("g.start", &ann, "3")).await?;
     server.kill()?;
     server.again().await?;
 
-    // the first run is named by its id now
+    // The first execution is no longer Ann's latest, so refer to it by ID.
     hook.answer_always(200);
     let before = hook.got().len();
     let by_id = sojourn_client::ExecutionRef::Id(first.id.clone());
@@ -298,7 +298,7 @@ async fn an_ended_execution_keeps_what_failed_until_a_user_looks() -> Result<()>
         "{settled:?}"
     );
 
-    // the other one is skipped, and other commands are refused as ever
+    // Bob's failed action can be skipped, although his ended execution refuses other commands.
     let there = latest(&bob, "goodbye");
     let (conflict, _) = code(client.hold(&there, &command("hold")).await)?;
     ensure!(conflict == Code::Conflict);

@@ -195,7 +195,7 @@ async fn a_custom_preset_is_added_updated_and_removed() -> Result<()> {
         api.url
     );
 
-    // A refused request leaves nothing behind, and an existing endpoint is never taken over.
+    // A rejected `integration add` creates nothing, and never overwrites an existing endpoint.
     says(&bench.run(1, &add).await?, "--credential password=FILE")?;
     let add = format!("{add} --credential password=password");
     says(&bench.run(1, &add).await?, "--set tenant=VALUE")?;

@@ -1,4 +1,4 @@
-//! A journey's owner hears about every move and gets the tasks.
+//! A journey's owner is notified of every transition, and is assigned its tasks.
 
 use crate::support::mailing::Shop;
 use crate::support::{publish, says};

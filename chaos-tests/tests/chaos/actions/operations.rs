@@ -67,7 +67,7 @@ async fn the_response_decides_success_and_becomes_the_result() -> Result<()> {
         says(&bench.timeline(who).await?, explanation)?;
     }
 
-    // A script that predates definitions must not remove this one.
+    // `endpoint put` without `--file`, as older scripts call it, must keep the endpoint's definition.
     bench
         .run(0, &format!("endpoint put api --url {}/v3", api.url))
         .await?;
@@ -265,7 +265,7 @@ stages:
     enter: [{ update: { to: crm, record: lead, id: 7, fields: { status: second } } }]
     end: converted
 ";
-/// Its name sorts before `lead`, so that only the time of the decisions can put its update last.
+/// This journey's name sorts before `lead`, so its update comes last only if updates are ordered by time.
 const CHURN: &str = "
 journey: churn
 entry: [{ on: lead.churned }]
@@ -360,7 +360,7 @@ async fn a_guarded_workspace_can_use_only_its_own_secrets() -> Result<()> {
     put(&admin, 0, &api.url, &with("--credential token=own")).await?;
     put(&admin, 0, &other_api.url, "").await?;
 
-    // The operator's secrets can be kept, but not sent anywhere else.
+    // A workspace administrator may keep the secrets that the operator configured, but may not point them at another server.
     let operators = with("--credential-env token=CRM_KEY --secret-env CRM_KEY");
     put(&guarded.root, 0, &api.url, &operators).await?;
     put(

@@ -1,5 +1,4 @@
-//! Receivers that are away, busy, replaced, or want nothing any more: no webhook is lost, and an operator sees why one
-//! waits.
+//! No webhook is lost when its receiver is down, busy, replaced or gone, and operators can see why it is waiting.
 
 use crate::support::{customer, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -23,7 +22,7 @@ stages:
 
 const HOUR: u32 = 3_600_000;
 
-/// One attempt, and pauses that nobody waits for.
+/// An endpoint with a single attempt and negligible backoff.
 fn once() -> Endpoint {
     Endpoint {
         name: "hook".into(),
@@ -68,7 +67,7 @@ async fn until_state(
     .await
 }
 
-/// Waits until the webhooks of these customers were taken.
+/// Waits until the receiver has accepted a webhook for each of these customers.
 async fn taken(hook: &Hook, names: &[&str]) -> Result<Vec<Got>> {
     until("they are taken", Duration::from_secs(30), async || {
         let got = hook.got();
@@ -127,7 +126,7 @@ async fn an_endpoint_that_is_gone_gets_nothing_until_it_is_put_again_also_after_
     let shown = String::from_utf8(server.run(shown).await?.stdout)?;
     ensure!(shown.contains("endpoint   hook: disabled since"), "{shown}");
     ensure!(hook.got().len() == 1, "nothing is sent: {:?}", hook.got());
-    // as it was
+    // Saving the endpoint again re-enables it, even with unchanged settings.
     put(&client, hook.url(), once()).await?;
     taken(&hook, &["bob"]).await?;
     let again = Command::new("ann", "the receiver is back");
@@ -180,7 +179,7 @@ async fn who_waits_for_the_next_attempt_is_sent_at_once_when_the_endpoint_is_put
 async fn a_secret_follows_another_without_a_gap() -> Result<()> {
     let file = tempfile::NamedTempFile::new()?;
     let path = file.path().to_str().context("a path")?.to_owned();
-    // "secrets", then "the new one"
+    // These are "secrets" and "the new one" in Base64.
     let (old, new) = ("whsec_c2VjcmV0cw==", "whsec_dGhlIG5ldyBvbmU=");
     std::fs::write(&path, old)?;
     let signed = Endpoint {

@@ -80,7 +80,8 @@ async fn an_owner_that_was_cut_off_forwards_its_result() -> Result<()> {
     )
     .await?;
     eventually("the email is being sent", || relay.stalled() == 1).await?;
-    // The next owner cannot send it again, so only the forwarded result can settle it.
+    // Pause sending so that the next owner cannot resend the email. It can then be settled only by the result that the old owner
+    // forwards.
     client
         .pause_sending(SendingScope::Workspace, "test", "ann")
         .await?;

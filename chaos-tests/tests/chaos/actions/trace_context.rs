@@ -11,7 +11,7 @@ use sojourn_chaos_tests::wait::until;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The second stage is left on a condition, so its webhook is rendered without the signal.
+/// The second stage's transition has only a condition, so the next webhook is rendered without a triggering signal.
 const TRACED: &str = r#"
 journey: traced
 entry: [{ on: lead.created }]

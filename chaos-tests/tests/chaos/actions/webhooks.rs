@@ -1,4 +1,5 @@
-//! Actions: sent after the commit, at least once, in order, signed, with one key; and what becomes of those that fail.
+//! Webhooks are signed and sent after the commit, in order, at least once and with a stable idempotency key. Failures are
+//! retried.
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -89,8 +90,8 @@ async fn a_webhook_is_signed_and_tried_again_under_one_key() -> Result<()> {
         .collect();
     ensure!(attempts.len() == 2, "two attempts failed: {attempts:?}");
     for (i, (attempt, at, next, error)) in attempts.iter().enumerate() {
-        // at most the first back-off doubled with each attempt, and the longest; a failure is decided some moments
-        // after its back-off was drawn
+        // The backoff limit doubles with each attempt, up to the maximum. The actual delay is random, so only that limit is
+        // checked.
         let most = (40i64 << i).min(200) * 1_000;
         ensure!(
             *attempt == i as u32 + 1 && *next <= at + most,
@@ -121,13 +122,12 @@ stages:
     end: done
 "#;
 
-/// A delivery that fails holds up what follows it in its own list, and neither the next round of a repeat nor the
-/// next visit.
+/// A failing webhook blocks only the later actions in its own list, not the next round of a `repeat` or the next visit.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_delivery_that_fails_holds_up_no_other_round_and_no_other_visit() -> Result<()> {
     let (_server, hook, client) = with_hook().await?;
     let slow = Endpoint {
-        // the first ones are not tried again while the story lasts, but by a rare chance
+        // The backoff is random and up to an hour, so a retry during the test is very unlikely.
         backoff_first_ms: 3_600_000,
         backoff_max_ms: 3_600_000,
         ..endpoint("slow", hook.url())
@@ -147,7 +147,7 @@ async fn a_delivery_that_fails_holds_up_no_other_round_and_no_other_visit() -> R
         .await
     };
     let who = customer("ann");
-    // the entering action, and the first round
+    // Fail the entry action and the first round of the `repeat`.
     hook.answer_next(&[500, 500]);
     send(&client, signal("a.start", &who, "s1")).await?;
     several("round").await?;
@@ -181,7 +181,7 @@ async fn after_the_last_attempt_it_has_failed_and_the_journey_handles_it() -> Re
     let report = client.report("score", None).await?;
     ensure!(report.incidents == 1, "{} incidents", report.incidents);
 
-    // an endpoint that is gone for good is not called again
+    // A 410 Gone response is not retried.
     hook.answer_always(410);
     let bob = customer("bob");
     send(&client, signal("a.start", &bob, "s")).await?;
@@ -226,7 +226,7 @@ stages:
 async fn killed_between_commit_and_act_it_is_delivered_all_the_same() -> Result<()> {
     let (mut server, hook, client) = with_hook().await?;
     publish(&client, SCORE).await?;
-    // one that has failed once already: its next attempt is owed when the server dies
+    // Ann's webhook fails first, so that a retry is pending when the server is killed.
     hook.answer_always(500);
     client
         .put_endpoint(
@@ -243,7 +243,7 @@ async fn killed_between_commit_and_act_it_is_delivered_all_the_same() -> Result<
         Ok((!hook.got().is_empty()).then_some(()))
     })
     .await?;
-    // and many that have just been acknowledged
+    // These signals are acknowledged just before the kill.
     let many: Vec<_> = (0..60).map(|n| customer(&format!("c{n}"))).collect();
     let mut pending = Vec::new();
     for who in &many {
@@ -265,7 +265,7 @@ async fn killed_between_commit_and_act_it_is_delivered_all_the_same() -> Result<
     let got = hook.got();
     ensure!(got.len() > before, "nothing was sent after the restart");
     ensure!(got.iter().all(|g| g.signed == Some(true)), "all are signed");
-    // at least once, and each under one key before and after
+    // Ann's webhook was attempted both before and after the crash, with the same idempotency key.
     let id = execution(&client, &ann, "score").await?.id;
     let mut keys: Vec<_> = got.iter().filter(|g| g.key.starts_with(&id)).collect();
     ensure!(

@@ -1,4 +1,4 @@
-//! Work for people and programs: tasks that are taken and settled, calls that workers answer while others die.
+//! Tasks that people claim and complete, and calls that workers handle despite timeouts and crashes.
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -44,7 +44,7 @@ async fn ask(client: &Client, who: &str, amount: u64) -> Result<()> {
     Ok(())
 }
 
-/// Calls end while the worker asks for more. One that was lost on its way would come again in an hour.
+/// Calls finish while the worker is requesting more. A call lost in that race would be redelivered only after its one-hour lease.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_busy_worker_leaves_no_call_to_its_lease() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
@@ -112,7 +112,7 @@ async fn a_program_answers_and_a_person_settles_what_it_leaves() -> Result<()> {
         .claim_task(&task.id, "dan", &Command::new("dan", "mine"))
         .await;
     ensure!(taken.is_err(), "two have it");
-    // whose it is outlives the server
+    // The task's assignee survives a crash.
     server.kill()?;
     server.again().await?;
     let client = server.client()?;
@@ -124,7 +124,7 @@ async fn a_program_answers_and_a_person_settles_what_it_leaves() -> Result<()> {
     )
     .await?;
     let yes = json!("yes");
-    // a command that was given before does nothing, whatever it says now
+    // Reusing a command ID has no effect, even if the command is different.
     let repeated = client.complete_task(&listed[0].id, Ok(&yes), &eve).await?;
     ensure!(
         repeated.duplicate && repeated.content_differs,
@@ -143,7 +143,7 @@ async fn a_program_answers_and_a_person_settles_what_it_leaves() -> Result<()> {
     Ok(())
 }
 
-/// A worker on the stream: what it says, and what it hears.
+/// Opens a raw worker stream, and returns its sending and receiving halves.
 async fn worker(
     server: &str,
     capacity: u32,
@@ -201,7 +201,7 @@ async fn a_call_that_is_not_answered_goes_to_another_and_its_late_result_counts_
     ask(&client, "bob", 2).await?;
     let (say, mut heard) = worker(&server.url(), 1, 4_000).await?;
     let first = next_call(&mut heard).await?;
-    // it has room for one, until that one's time is over
+    // The first worker is at capacity, so the second gets the other call. It also gets the first call once that lease expires.
     let (other, mut others) = worker(&server.url(), 1, 60_000).await?;
     let second = next_call(&mut others).await?;
     ensure!(second.customer != first.customer, "two have one call");

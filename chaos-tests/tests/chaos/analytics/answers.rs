@@ -100,7 +100,7 @@ async fn a_card_depends_neither_on_when_it_was_saved_nor_on_how_events_arrived()
                 body[name] = json!(value);
             }
             post(&url, &[], &body).await?;
-            // An upload has only one identifier, so the events that link two use the API.
+            // An uploaded row has only one identifier, so events that link two are sent through the API.
             if identifiers.contains(' ') {
                 send(&uploaded, one.clone()).await?;
             } else {

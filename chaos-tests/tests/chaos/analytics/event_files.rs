@@ -82,7 +82,7 @@ async fn every_format_gives_the_same_events() -> Result<()> {
     Ok(())
 }
 
-/// Names in any script, and many that have the same letters.
+/// Generates activity names in any script, including many that differ only in accents or punctuation.
 fn activity() -> impl Strategy<Value = String> {
     let name = prop_oneof![
         "\\PC{1,12}",
@@ -93,7 +93,7 @@ fn activity() -> impl Strategy<Value = String> {
         "[ßø/注文заказ]{1,3}",
         "[a-z]{130}",
     ];
-    // The reader treats these as an empty cell and as a spreadsheet's formula.
+    // Exclude names that the CSV reader would treat as an empty cell or a spreadsheet formula.
     name.prop_filter("a plain cell", |name| {
         !name.trim().is_empty() && !name.contains("\\N") && !name.contains('"')
     })
@@ -124,7 +124,7 @@ async fn a_server_reports_what_the_file_does_for_any_activity_names() -> Result<
         match order {
             0 => {}
             1 => events.sort_by_key(|event| std::cmp::Reverse(event.2)),
-            // Two imports, in which the same letters may first belong to one activity and then to another.
+            // Split the log into two imports, so that an activity in the second may collide with a similar name from the first.
             _ => {
                 events
                     .iter_mut()

@@ -1,4 +1,4 @@
-//! An event log with the words of its users: a server that imported it reports the same as the file, to the letter.
+//! Path reports on an imported event log equal those computed directly from the file, including its original activity names.
 
 use crate::support::{customer, send, signal};
 use anyhow::{Result, ensure};
@@ -31,7 +31,7 @@ stages:
   - { stage: billed, end: converted }
 ";
 
-/// Orders with times at which their steps began, and what happened to these.
+/// A CSV log of orders, with a start time and a lifecycle state for each step.
 fn orders() -> String {
     let mut text = "Order,Step,Time,Begun,State,Amount,Country\n".to_owned();
     let steps = [
@@ -44,7 +44,7 @@ fn orders() -> String {
         for (at, step) in steps.iter().take(1 + order % 4).enumerate() {
             let minute = 5 * at + order;
             let state = ["start", "Complete"][(order + at) % 2];
-            // not every event says it, and some say it again
+            // Some events have no amount, and some repeat it.
             let amount = ["", "250", "1000.5"][(order * at) % 3];
             let country = ["NL", "", "BE", "+31"][order % 4];
             let _ = writeln!(
@@ -86,7 +86,7 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
     ]
     .concat();
     run(&import).await?;
-    // by whichever name somebody calls a type
+    // Reports can refer to activities and columns by their names in the file.
     for config in [
         r#"{ "goals": "Send bill", "funnel": { "steps": ["Take Order", "Send bill"] } }"#,
         r#"{ "start_key": "Begun", "filter": { "has": "Check (credit)" } }"#,
@@ -141,7 +141,7 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
         "{dfg}"
     );
 
-    // what people say counts more than the file
+    // A title that a user has set overrides the file's name for the activity, even after another import.
     run(&["signal", "title", "put", "Take_Order", "Begin"]).await?;
     run(&import).await?;
     let activities = run(&["path", "report", "--report", "activities"]).await?;
@@ -152,13 +152,13 @@ async fn a_server_reports_as_the_file_does() -> Result<()> {
     Ok(())
 }
 
-/// An event that a server took, in the order of arrival.
+/// An event that the server accepted.
 #[derive(Clone)]
 struct Sent {
     who: String,
     kind: String,
     time: Timestamp,
-    /// What it knows of the customer; empty: nothing.
+    /// The value of `group` in the signal's data, or empty if it has none.
     group: String,
 }
 
@@ -180,7 +180,7 @@ fn log(sent: &[Sent]) -> Result<Log> {
     Ok(log.build())
 }
 
-/// That the server reports what a scan of these events does, with variables and without.
+/// Checks that the server's reports equal those computed directly from `sent`, both with and without variables.
 async fn as_a_fresh_scan(client: &sojourn_client::Client, sent: &[Sent]) -> Result<()> {
     const CONFIG: &str = r#"{
         "variables": { "group": "signal.data.group" },
@@ -201,7 +201,7 @@ async fn as_a_fresh_scan(client: &sojourn_client::Client, sent: &[Sent]) -> Resu
     Ok(())
 }
 
-/// Begins an execution that never ends, which keeps a customer's events from the retention.
+/// Starts an execution that never ends, so that retention does not delete the customer's events.
 async fn stay(client: &sojourn_client::Client, who: &str) -> Result<Sent> {
     let time = Timestamp::from_second(1_770_001_000)?;
     send(client, signal("s.stay", &customer(who), "stay").time(time)).await?;
@@ -232,7 +232,7 @@ async fn late_repeated_and_erased_events_change_answers_as_a_fresh_scan_would() 
                 false => sent.len(),
             };
             if !again {
-                // few minutes, so that some are late and some are at the same time
+                // Use a narrow range of times, so that some events are out of order and some are simultaneous.
                 let minute = chance.random_range(0..40);
                 sent.push(Sent {
                     who: format!("c{}", chance.random_range(0..6)),
@@ -268,7 +268,7 @@ async fn late_repeated_and_erased_events_change_answers_as_a_fresh_scan_would() 
     server.set_env("SOJOURN_CHECKPOINT__EVERY_SECONDS", "1");
     server.crash().await?;
     sent.retain(|one| kept.contains(&one.who));
-    // the first answers have everybody, and the node remembers what it has read for them
+    // The first reports still include everyone and fill the node's cache, which must then drop the expired customers.
     until("the others are erased", WHOLE, async || {
         Ok(as_a_fresh_scan(&client, &sent).await.ok())
     })

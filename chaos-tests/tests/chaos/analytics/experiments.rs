@@ -35,7 +35,8 @@ stages:
     )
 }
 
-/// The journey with metrics. It does not use `shop.paid` otherwise, and the `trial.started` that leads to the split must not count.
+/// The trial journey with experiment metrics. Only a metric uses `shop.paid`, and the `trial.started` signal that leads to the
+/// split must not count towards `Refunds`.
 fn measured(control: u32) -> String {
     let metrics = "      metrics:
         - { title: Revenue, on: shop.paid, sum: signal.data.amount, where: signal.data.currency == 'EUR', within: 14d }
@@ -73,7 +74,7 @@ fn key(name: &str, value: &str) -> Identifier {
     Identifier::new(name, value).expect("a valid identifier")
 }
 
-/// Whether the draw puts a customer in a control group of 50%.
+/// Whether a customer is assigned to the control group when its share is 50%.
 fn is_held_out(workspace: &str, name: &str, value: &str) -> bool {
     draw(workspace, "trial", "offer", &key(name, value)) < 5_000
 }
@@ -120,7 +121,8 @@ async fn groups_and_results_survive_new_shares_and_a_killed_node() -> Result<()>
     tell(&client, "order.paid", 1, &control[..10]).await?;
     tell(&client, "order.paid", 1, &discount[..90]).await?;
 
-    // The other first runs are still active when the shares change, and count in their own period.
+    // The remaining executions are still active when the shares change. They count towards the period in which they were
+    // assigned.
     publish(&client, &measured(10)).await?;
     cluster.kill(1)?;
     tell(&client, "order.paid", 2, &discount[90..100]).await?;
@@ -281,13 +283,14 @@ async fn merged_customers_keep_the_earlier_group() -> Result<()> {
         .await?;
     says(&exported, r#""group":"control""#)?;
 
-    // A metric keeps a stranger's payment, which counts once they are identified. Its window starts at the earlier split.
+    // An anonymous visitor's payments are stored because a metric uses them, and count once the visitor is identified. The
+    // metric's window starts at the earlier of the merged customer's two splits.
     let stranger = key("device", "tablet");
     pay(&client, &stranger, json!(40), 10).await?;
     pay(&client, &stranger, json!(7), 5).await?;
     let linking = signal("trial.left", &customer(&id), "5").customer("device", "tablet");
     send(&client, linking).await?;
-    // The customer is drawn again when their group closes, but still counts where they did.
+    // When the control group's share drops to 0, the customer is reassigned, but still counts in their original group and period.
     publish(&client, &measured(0)).await?;
     send(&client, signal("trial.started", &customer(&id), "6")).await?;
     ensure!(execution(&client, &customer(&id), "trial").await?.stage == "offered");

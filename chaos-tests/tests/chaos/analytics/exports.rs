@@ -159,7 +159,7 @@ async fn every_command_accepts_every_form_of_time() -> Result<()> {
         says(&error, "is not a valid time; expected a date")?;
     }
 
-    // An age is a different time in each run, which must not make a repeated command send again.
+    // `--since 7d` resolves to a different time in each run, but repeating the command must not send the signals again.
     for _ in 0..2 {
         ends(&cli, 0, "path signal shop.added --since 7d --yes").await?;
     }
@@ -370,7 +370,7 @@ async fn an_export_needs_a_permission_and_is_audited() -> Result<()> {
     let viewer = guarded.token("default", "viewer").await?;
     says(&guarded.ends(&viewer, 0, &args).await?, ",ann,")?;
 
-    // A cursor is not a credential.
+    // Knowing an export's cursor must not give another workspace access to it.
     let selection = ExportSelection {
         table: ExportTable::Signals.into(),
         ..Default::default()

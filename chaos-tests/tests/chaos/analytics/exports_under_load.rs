@@ -75,7 +75,7 @@ impl Shoppers {
     }
 }
 
-/// One command of a nightly load.
+/// The arguments of one incremental export, as a nightly job would run it.
 fn arguments(directory: &Path, table: &str, format: &str, night: usize) -> Vec<String> {
     let at = directory.display();
     let (output, state) = (

@@ -44,7 +44,8 @@ async fn revenue(client: &Client, paths: Paths<'_>, by: &str, expected: Value) -
     Ok(())
 }
 
-/// Counts the tables that a server has loaded. A report on another workspace marks the end of its log.
+/// Counts the event tables that the server has loaded, according to its log. A final report on another workspace serves as a
+/// sentinel, to show that the log has been read completely.
 async fn loads(server: &Server) -> Result<usize> {
     let other = server.client()?.with_workspace("sentinel");
     publish(&other, ORDERS).await?;
@@ -124,7 +125,7 @@ async fn a_workspace_without_room_for_extra_columns_tries_them_once() -> Result<
         json!({ "phone": 60.0 }),
     )
     .await?;
-    // One attempt with the extra columns, and then a table for each report.
+    // The first load tries to include the extra columns. They do not fit, so each report then loads its own table.
     ensure!(loads(&server).await? == 3, "{}", server.stderr());
     Ok(())
 }

@@ -94,7 +94,7 @@ async fn everything(client: &Client, salt: Option<usize>) -> Result<Vec<Value>> 
     .await
 }
 
-/// Reports and `Paths.Traces` join merged records separately, and must find the same events.
+/// Reports and `Paths.Traces` have separate code for combining merged customers. Checks that they find the same events.
 async fn agrees_with_traces(
     node: &Server,
     workspace: &str,

@@ -115,7 +115,7 @@ async fn a_misspelt_filter_sends_nothing_unless_allowed() -> Result<()> {
         ensure!(refused.status.code() == Some(2), "{refused:?}");
         ensure!(stderr(&refused).contains("--allow-unknown"), "{refused:?}");
     }
-    // A goal that nobody has reached yet does not affect who gets the signal.
+    // An unknown goal causes only a warning, because goals do not affect who gets the signal.
     let right = [r#"{"lacks": "paid"}"#, "--goal", "renewed"];
     let sent = server.run([&send[..], &right].concat()).await?;
     ensure!(

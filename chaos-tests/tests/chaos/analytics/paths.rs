@@ -1,5 +1,5 @@
-//! Paths of customers whom no journey knows: recorded from the moment that a path definition names their signals, through a
-//! crash, in the order of their times.
+//! Paths of customers who are in no journey. Their signals are recorded once a path definition uses them, survive a crash, and
+//! are ordered by event time.
 
 use crate::support::{customer, json, publish, send, signal};
 use anyhow::{Result, ensure};
@@ -44,7 +44,7 @@ async fn paths_are_recorded_from_their_definition_on_and_survive_a_crash() -> Re
 
     let published = client.publish_paths(VISITS, "", "story").await?;
     ensure!(!published.unchanged);
-    // the second one is late, the last one belongs to no stage
+    // The second signal is out of order, and the last matches no stage.
     for (kind, minute) in [
         ("web.opened", 10),
         ("web.clicked", 5),
@@ -72,7 +72,7 @@ async fn paths_are_recorded_from_their_definition_on_and_survive_a_crash() -> Re
         "{conversion}"
     );
 
-    // another workspace shares the shards, and learns no names of this one
+    // Another workspace uses the same shards, but must not see this one's activity names.
     let other = Client::builder(server.url())
         .workspace("other")
         .connect()
@@ -135,12 +135,12 @@ async fn a_path_definition_is_drafted_together_then_published() -> Result<()> {
         ensure!(ran.status.code() == Some(code), "{command:?}: {ran:?}");
         Ok(String::from_utf8(ran.stdout)?)
     };
-    // what is no definition yet can be saved; nothing is recorded for it
+    // An incomplete definition can be saved as a draft, but not published.
     let saved: Value = serde_json::from_str(&run(&server, &["put", &begun], 0).await?)?;
     ensure!(saved["saved"] == true, "{saved}");
     ensure!(run(&server, &["list"], 0).await?.trim() == "[]");
     run(&server, &["publish", "--draft", "visits"], 1).await?;
-    // who has not seen it does not overwrite it; nor does a restart lose it
+    // The draft survives a crash, and overwriting it requires its current revision.
     server.kill()?;
     server.again().await?;
     let refused: Value = serde_json::from_str(&run(&server, &["put", &done], 1).await?)?;
@@ -199,7 +199,7 @@ async fn those_behind_a_number_get_a_signal_once() -> Result<()> {
         ensure!(sent["fates"] == json!({ fate: 2 }), "{sent}");
         ensure!(stages().await? == json!({ "offered": 2, "bought": 1 }));
     }
-    // what signals say of their customers tells those apart who are in a journey
+    // Variables taken from signals can also break down a report on a journey's stages.
     const BY_TYPE: &str =
         r#"{ "variables": { "last": "signal.type" }, "pivot": { "rows": "vars.last" } }"#;
     let answer = client.path_report("pivot", BY_TYPE, SHOP_STAGES).await?;

@@ -1,4 +1,4 @@
-//! Weekly counts follow the calendar of a time zone, and equal the counts of their filters.
+//! Weekly counts follow a time zone's calendar, and match the number of executions that each week's filter selects.
 
 use crate::support::{customer, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};

@@ -1,4 +1,4 @@
-//! Bursts of requests share the catalog's log entries, and nodes purge in turn.
+//! Bursts of requests are batched into few catalog log entries, and nodes purge erased data one at a time.
 
 use crate::privacy::erasure::{erase, until_receipt};
 use crate::support::{customer, publish, signal};
@@ -19,7 +19,7 @@ stages: [{ stage: open, transitions: [{ to: done, on: order.paid }] }, { stage: 
 const PLACES: usize = 400;
 const OPT_OUTS: usize = 300;
 
-/// Returns whether the customer got a place.
+/// Returns whether the customer was admitted under the journey's entry cap.
 async fn enter(client: &Client, n: usize) -> Result<bool> {
     let made = signal("offer.made", &customer(&format!("c{n}")), "made");
     until("the signal has a receipt", WHOLE, async || {
@@ -33,7 +33,7 @@ async fn enter(client: &Client, n: usize) -> Result<bool> {
     .await
 }
 
-/// Returns the number of entries that were new.
+/// Suppresses an address, and returns the number of entries that were added.
 async fn opt_out(client: &Client, n: usize) -> Result<usize> {
     let entry = v1::Suppression {
         address: format!("c{n}@example.org"),
@@ -88,7 +88,7 @@ async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
     ensure!(added.iter().sum::<usize>() <= OPT_OUTS, "{added:?}");
     ensure!(client.suppressions(Default::default()).await?.total == OPT_OUTS as u64);
 
-    // The catalog's position is the log index of the latest publication.
+    // Count the catalog's log entries by publishing again. `catalog_position` is the log index of the latest publication.
     let before = cluster.view().await?.catalog_position;
     publish(&client, &OFFER.replace("400", "401")).await?;
     let entries = until("the publication is visible", WHOLE, async || {
@@ -102,7 +102,7 @@ async fn bursts_share_log_entries_and_purges_take_turns() -> Result<()> {
     );
     cluster.verify().await?;
 
-    // A node that is too busy to respond is ignored, so a single overlap is not a failure.
+    // Nodes do not wait for a peer that is too busy to respond, so purges may occasionally overlap. Try up to three erasures.
     let mut overlaps = Vec::new();
     for n in (0..entered.len()).filter(|n| entered[*n]).take(3) {
         let id = erase(&cli, &format!("id=c{n}")).await?;

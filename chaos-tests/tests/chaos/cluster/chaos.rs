@@ -24,7 +24,7 @@ async fn a_chaos_run_violates_no_invariant() -> Result<()> {
             workers: 8,
             customers: 4,
         },
-        // those that are over soon, and do not ask for a cluster that is whole in a time that depends on the machine
+        // Use only brief faults. The others wait for a healthy cluster, which takes an unpredictable time.
         kinds: vec![
             Kind::Kill,
             Kind::Standstill,
@@ -43,7 +43,7 @@ async fn a_chaos_run_violates_no_invariant() -> Result<()> {
     let outcome = run(&plan).await?;
     let report = report::markdown(&plan, &outcome, "this work tree");
     ensure!(outcome.worst().is_none(), "{report}");
-    // a time in which nothing happens proves nothing
+    // Guard against passing because nothing happened.
     let acknowledged = outcome.history.attempts.iter();
     let acknowledged = acknowledged
         .filter(|a| a.answer.recorded().is_some())

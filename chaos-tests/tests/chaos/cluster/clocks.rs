@@ -1,4 +1,4 @@
-//! Wrong clocks fire no timers, and shards that one has left in the future can be repaired.
+//! A wrong clock fires no timers early, and a shard whose time has jumped into the future can be repaired.
 
 use crate::consent::restores::{backup, logged, restore};
 use crate::support::mailing::{OFFER, Shop};
@@ -12,7 +12,7 @@ use sojourn_proto::v1::ErasureState;
 
 const SECOND: i64 = 1_000_000;
 const DAY: i64 = 86_400 * SECOND;
-/// Journeys that only wait, and for how long.
+/// The name and delay of each test journey, which consists of a single timer.
 const WAITS: [(&str, &str); 3] = [("second", "1s"), ("hour", "1h"), ("trial", "14d")];
 
 async fn publish_waits(client: &Client) -> Result<()> {
@@ -33,7 +33,7 @@ fn group(name: &str) -> Vec<Identifier> {
     (0..12).map(|n| customer(&format!("{name}-{n}"))).collect()
 }
 
-/// Starts a journey for a group, and checks that the decisions are so far ahead of the true time.
+/// Starts a journey for a group of customers, and checks that their start times are `ahead` microseconds past the true time.
 async fn start(client: &Client, journey: &str, name: &str, ahead: i64) -> Result<()> {
     for who in group(name) {
         let before = now();
@@ -112,13 +112,13 @@ async fn only_a_majority_moves_the_time_and_a_repair_moves_it_back() -> Result<(
     publish_waits(&client).await?;
     start(&client, "hour", "first", 0).await?;
 
-    // One clock is wrong while its node runs, and when it starts without remembering the time.
+    // Make one node's clock wrong, first while it is running, and then across a restart without its saved clock file.
     let wrong = cluster.busiest().await?;
     cluster.node(wrong).faults()?.wrong_clock(-DAY)?;
     start(&client, "hour", "back", 0).await?;
     cluster.node(wrong).faults()?.wrong_clock(30 * DAY)?;
     start(&client, "hour", "ahead", 0).await?;
-    // Its uptime leaps too, as after a sleep that the others did not see.
+    // The node's uptime jumps too, as if only its machine had been suspended.
     cluster.node(wrong).faults()?.clock(20 * DAY)?;
     start(&client, "hour", "slept", 0).await?;
     cluster.stop(wrong).await?;
@@ -138,7 +138,8 @@ async fn only_a_majority_moves_the_time_and_a_repair_moves_it_back() -> Result<(
     until_ended(&client, "hour", "first").await?;
     start(&client, "trial", "first", 30 * DAY).await?;
 
-    // The clocks were wrong after all. An earlier release leaves the same state behind.
+    // Set all clocks back to the true time, which leaves the shards 30 days in the future. Earlier releases could leave the same
+    // state.
     for place in 0..3 {
         cluster.kill(place)?;
         cluster.node(place).faults()?.wrong_clock(0)?;

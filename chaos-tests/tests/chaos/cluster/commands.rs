@@ -1,5 +1,4 @@
-//! What operators ask of a cluster: what cannot be is refused with the reason, and a journey published through any
-//! node is live on all.
+//! Invalid cluster commands are refused with a reason, and a journey published through any node goes live on all of them.
 
 use crate::support::load::refused;
 use crate::support::{customer, execution, publish, signal};
@@ -26,7 +25,7 @@ async fn wish(cluster: &Cluster, place: usize, wishes: Vec<Wish>) -> Result<(Cod
         ..Default::default()
     };
     let done = refused(cluster.service(place)?.apply(apply).await)?;
-    // a dry run says the same
+    // A dry run must fail with the same error.
     let plan = cluster.service(place)?.plan(PlanRequest { wishes }).await;
     let (code, text) = refused(plan)?;
     ensure!(
@@ -97,7 +96,7 @@ async fn what_cannot_be_is_refused_with_the_reason() -> Result<()> {
             "{code:?} {text}"
         );
     }
-    // the command shows the same
+    // The CLI reports the same error.
     let command = cluster.commands().run(["cluster", "drain", "9"]).await?;
     let error = String::from_utf8_lossy(&command.stderr).into_owned();
     ensure!(
@@ -106,7 +105,7 @@ async fn what_cannot_be_is_refused_with_the_reason() -> Result<()> {
         command.status
     );
 
-    // a node that works is not removed by mistake, nor does a plan say that it would be
+    // Removing a healthy node is refused unless it is forced, even in a dry run.
     let node = all[1].to_string();
     for command in [
         vec!["cluster", "remove", &node],
@@ -125,7 +124,7 @@ async fn what_cannot_be_is_refused_with_the_reason() -> Result<()> {
     let answer = cluster.commands().run(forced).await?;
     ensure!(answer.status.success(), "{answer:?}");
 
-    // a member that holds nothing of a shard cannot own it
+    // A shard cannot be transferred to a node that has no replica of it.
     let place = cluster.add().await?;
     let status = cluster.whole(4).await?;
     let fourth = cluster.id(place);
@@ -157,14 +156,14 @@ async fn what_cannot_be_is_refused_with_the_reason() -> Result<()> {
     cluster.remove(place).await?;
     cluster.gone(place).await?;
     let status = cluster.whole(3).await?;
-    // its id is never used again
+    // A removed node cannot rejoin under its old ID.
     let ended = cluster.comes_back_not(place).await?;
     ensure!(
         ended.contains(&format!("node {fourth} was removed from the cluster")),
         "started again, the removed node logged:\n{ended}"
     );
 
-    // a voter takes over when it is asked
+    // A transfer to another voter succeeds.
     let first = &status.shards[0];
     let successor = first.voters.iter().find(|n| **n != first.owner);
     let to = *successor.context("a shard has several voters")?;
@@ -175,14 +174,14 @@ async fn what_cannot_be_is_refused_with_the_reason() -> Result<()> {
     };
     let given = cluster.service(0)?.transfer(transfer).await?.into_inner();
     ensure!(given.owner == to, "asked for {to}: {given:?}");
-    // it is gone for good
+    // A removed node cannot be drained.
     let (code, text) = wish(&cluster, 0, vec![drain(fourth)]).await?;
     ensure!(
         code == Code::FailedPrecondition && text.contains("has already been removed"),
         "{code:?} {text}"
     );
 
-    // without a majority nothing can be taken away
+    // Nodes cannot be removed without a majority.
     cluster.kill(1)?;
     cluster.kill(2)?;
     let gone = vec![remove(all[1]), remove(all[2])];
@@ -199,7 +198,8 @@ async fn what_cannot_be_is_refused_with_the_reason() -> Result<()> {
     )
     .await?;
     ensure!(planned.code() == Code::FailedPrecondition, "{planned}");
-    // for a second it may still own the catalog, and what it proposes then has an unknown outcome
+    // Wait until the surviving node no longer owns the catalog. Until then, a change would have an unknown outcome instead of
+    // being refused.
     sojourn_chaos_tests::wait::until(
         "the catalog has no owner",
         std::time::Duration::from_secs(60),
@@ -223,7 +223,7 @@ async fn what_cannot_be_is_refused_with_the_reason() -> Result<()> {
     cluster.verify().await.map(drop)
 }
 
-/// The version that a new execution of a customer gets.
+/// Starts an execution, and returns its journey version and its shard.
 async fn starts_with(client: &Client, name: &str) -> Result<(u32, u32)> {
     let who = customer(name);
     match client.send(signal("n.start", &who, "start")).await? {
@@ -251,7 +251,7 @@ async fn published_through_any_node_it_is_live_on_all() -> Result<()> {
             );
         }
     }
-    // one is away: it is live where shards have owners, and a node that is back knows it before it decides
+    // Publish while a node is down. After its restart, that node must learn the new version before it processes any signal.
     let away = cluster.busiest().await?;
     let owned = cluster.owners().await?;
     cluster.kill(away)?;

@@ -1,4 +1,4 @@
-//! Planned changes of owner repeat no message. With `SOJOURN_LOAD=40`, each mailing has at least 2,000 emails.
+//! Planned handovers never send a message twice. With `SOJOURN_LOAD=40`, each mailing has at least 2,000 emails.
 
 use crate::support::mailing::{Shop, eventually, with_relay};
 use crate::support::{customer, publish, send, signal};
@@ -38,7 +38,7 @@ stages:
   - { stage: over, end: done }
 "#;
 
-/// Customers that are enrolled at once. Every node stays busy while this many are waiting.
+/// How many customers are enrolled at a time. This is enough to keep every node sending.
 const BATCH: usize = 50;
 
 /// A worker whose calls each last until the test adds a permit.
@@ -195,7 +195,7 @@ async fn planned_changes_during_a_mailing_deliver_each_email_once() -> Result<()
     };
     mailing.during("rolling restart", Box::pin(restart)).await?;
 
-    // The last node cannot commit its results unless the other two wait for it.
+    // Stop the whole cluster. The last node needs a majority to commit its delivery results, so the other two must wait for it.
     mailing.relay.delay(Duration::from_secs(1));
     mailing.enrol().await?;
     cluster.node(1).terminate()?;

@@ -1,4 +1,4 @@
-//! `cluster status`, its exit code, `/ready` and the metrics say the same, and what they advise heals.
+//! `cluster status`, its exit code, `/ready` and the metrics agree about the cluster's health, and the suggested fixes work.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::{publish, says};
@@ -9,7 +9,8 @@ use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_chaos_tests::wait::until;
 use std::time::Duration;
 
-/// Waits until all four say so: the level, from 0 for well, and the kinds of problems.
+/// Waits until `cluster status`, its exit code, `/ready` and the metrics all report this severity (0 is healthy) and these
+/// problems.
 pub async fn reports(node: &Server, level: u8, kinds: &[&str]) -> Result<String> {
     let mut text = String::new();
     let agree = until("all agree", WHOLE, async || {
@@ -60,7 +61,7 @@ async fn missing_replicas_and_owners_are_reported_alike_everywhere() -> Result<(
     .await?;
     cluster.done(&cluster.apply(Vec::new()).await?).await?;
     reports(cluster.node(0), 0, &[]).await?;
-    // all is well only when the catalog, too, can lose any node
+    // The cluster is healthy only once the catalog can also survive the loss of any node.
     ensure!(cluster.status(0).await?.catalog_voters.len() == 3);
     let all = sojourn_client::Client::connect(cluster.seeds()).await?;
     cluster.kill(1)?;
@@ -105,7 +106,7 @@ async fn a_node_short_of_disk_owns_nothing_and_two_stop_the_signals() -> Result<
     };
     shorten(&mut cluster, 1).await?;
     reports(cluster.node(0), 1, &["disk_short"]).await?;
-    // whether it is given one or wins an election
+    // A node that is low on disk space must not keep a shard, whether it gets one by transfer or by election.
     drop(client.cluster_transfer(0, cluster.id(1), "story").await);
     let loading = load(client.clone(), "short");
     more(&loading, 48).await?;

@@ -1,4 +1,4 @@
-//! One cluster, one process for each node: beginning, lost disks, copies of folders, other addresses.
+//! Cluster and node identity during initialisation, and after lost disks, copied data directories and address changes.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::{publish, says};
@@ -54,7 +54,7 @@ async fn nodes_with_one_start_line_wait_for_init_and_begin_one_cluster() -> Resu
     let (one, other) = (a.client()?, b.client()?);
     match tokio::join!(one.cluster_init(), other.cluster_init()) {
         (Ok(one), Ok(other)) => anyhow::bail!("two clusters: {one:?}, {other:?}"),
-        // each has seen the other begin
+        // Both attempts may fail if each node sees the other's, so try again.
         (Err(_), Err(_)) => drop(c.commands().ends(0, &["cluster", "init"]).await?),
         _ => {}
     }
@@ -76,7 +76,7 @@ async fn bootstrap_on_a_lost_disk_makes_no_second_cluster_in_any_order_of_starts
     cluster.kill(0)?;
     cluster.node_mut(0).lose_disk(Vec::new())?;
     cluster.node_mut(0).is_refused(&advice).await?;
-    // while the others are down it cannot know, and learns it when one comes
+    // While its peers are down, the wiped node cannot know that a cluster exists. It must stop once a peer returns.
     cluster.kill(1)?;
     cluster.node_mut(0).lose_disk(Vec::new())?;
     cluster.again(0).await?;
@@ -158,7 +158,7 @@ async fn nodes_find_together_after_all_addresses_have_changed() -> Result<()> {
     ];
     for (place, addresses) in new.iter().enumerate() {
         cluster.kill(place)?;
-        // one address is all that they are given
+        // Every node gets the same single seed address.
         cluster
             .node_mut(place)
             .relocate(*addresses, vec![new[2].peer.to_string()]);
@@ -182,7 +182,8 @@ async fn nodes_find_together_after_all_addresses_have_changed() -> Result<()> {
     all_there_once(&cluster.client()?, "moved", &books).await
 }
 
-/// The node listens for a cluster first, and for longer than a client waits before it asks whether the node is still there.
+/// Before it creates a cluster, a new node waits to hear from an existing one. That takes longer than the client's keepalive
+/// interval, and the request must survive it.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn init_right_after_the_start_is_answered() -> Result<()> {
     let all = [Addresses::fixed()?];

@@ -1,5 +1,4 @@
-//! The loan story on three nodes: whatever happens to one of them in the middle, the figures are exact and the replicas
-//! equal.
+//! Imports loan applications into three nodes while nodes fail, join or leave. The reports must be exact and the replicas equal.
 
 use crate::support::chance;
 use anyhow::{Result, ensure};

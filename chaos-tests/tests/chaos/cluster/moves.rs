@@ -1,4 +1,4 @@
-//! Changes that do not go as they were meant: nodes that stop in the middle, changes that are given up.
+//! Edge cases of membership changes: cancelling a change that waits for a paused node, and removing the catalog's owner.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::publish;
@@ -20,7 +20,7 @@ async fn a_change_that_waits_for_a_node_says_so_and_can_be_given_up() -> Result<
     publish(&client, JOURNEY).await?;
     let loading = load(client.clone(), "given up");
     more(&loading, 30).await?;
-    // no node knows yet that it is paused when the change begins, which needs it
+    // Start the change before the cluster notices that a node it needs is paused.
     cluster.node(fourth).pause()?;
     let change = cluster.apply(vec![drain(cluster.id(1))]).await?;
     ensure!(!change.id.is_empty(), "there was nothing to do");

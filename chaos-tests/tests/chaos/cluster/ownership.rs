@@ -76,7 +76,7 @@ async fn accept_signals(cluster: &Cluster, places: &[usize], phase: &str) -> Res
     Ok(())
 }
 
-/// Waits until `observer` sees other nodes than `victim` own the catalog and all shards.
+/// Waits until `observer` reports that the catalog and all shards have an owner other than `victim`.
 async fn taken_over(cluster: &Cluster, victim: usize, observer: usize) -> Result<()> {
     let mut status = sojourn_client::wire::ClusterStatus::default();
     let waited = until("the others have taken over", WHOLE, async || {
@@ -95,7 +95,7 @@ async fn taken_over(cluster: &Cluster, victim: usize, observer: usize) -> Result
         .with_context(|| format!("{status:?}{}", cluster.stderr()))
 }
 
-/// The places of three nodes, starting with the catalog's owner.
+/// The indexes of the three nodes, starting with the catalog's owner.
 async fn catalog_owner_first(cluster: &Cluster) -> Result<[usize; 3]> {
     let owner = until("the catalog has three voters", WHOLE, async || {
         let status = cluster.view().await?;
@@ -116,7 +116,7 @@ async fn requests_reach_an_owner_whichever_links_are_down() -> Result<()> {
 
     links.part(&[a], &[b]);
     all_report(&cluster, "link_down", a).await?;
-    // The new version has to reach the catalog's replica on both sides.
+    // Publishing must reach the catalog's replicas on both sides of the broken link.
     until("a journey is published", WHOLE, async || {
         Ok(publish(&cluster.node(b).client()?, JOURNEY).await.ok())
     })
@@ -182,7 +182,7 @@ async fn a_node_with_a_stalled_disk_steps_down_and_its_replacement_waits_for_its
         .apply(vec![sojourn_chaos_tests::cluster::remove(lost)])
         .await?;
     probe(cluster.node(a), 200, "").await?;
-    // A rolling update would stop the next node now.
+    // Once the readiness probe passes, a rolling update would stop the next node, so that must be safe now.
     cluster.kill(b)?;
     taken_over(&cluster, b, a).await?;
     accept_signals(&cluster, &[a], "replaced").await

@@ -1,5 +1,5 @@
-//! One node of three cut off from the two others: it answers nothing that only a majority can, the two go on, and when
-//! the links are restored all agree.
+//! Partitions one node from the other two. The isolated node must serve no writes or linearizable reads, the majority must keep
+//! working, and all replicas must agree after the partition heals.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::{customer, publish, signal};
@@ -20,10 +20,10 @@ use std::time::Duration;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Code, Request, Status};
 
-/// How long the minority is asked for each answer.
+/// The timeout of requests to the isolated node.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// A customer as the wire has them.
+/// Converts an identifier to its protobuf form.
 pub fn wire(who: &Identifier) -> WireIdentifier {
     WireIdentifier {
         name: who.name.clone(),
@@ -31,7 +31,7 @@ pub fn wire(who: &Identifier) -> WireIdentifier {
     }
 }
 
-/// A read of an execution at one node and no other.
+/// Reads an execution from one node, without the SDK's failover.
 async fn read(node: Channel, who: &Identifier, options: ReadOptions) -> Result<i64, Status> {
     let mut request = Request::new(GetExecutionRequest {
         execution: Some(ExecutionRef {
@@ -50,7 +50,7 @@ async fn read(node: Channel, who: &Identifier, options: ReadOptions) -> Result<i
     }
 }
 
-/// A signal at one node and no other.
+/// Sends a signal to one node, without the SDK's failover.
 async fn send(node: Channel, who: &Identifier, kind: &str, id: &str) -> Result<(), Status> {
     let mut request = Request::new(SendRequest {
         workspace: "default".into(),
@@ -70,14 +70,14 @@ async fn send(node: Channel, who: &Identifier, kind: &str, id: &str) -> Result<(
     }
 }
 
-/// That nothing was answered, and nothing reported as failed that may come true yet.
+/// Checks that a call failed with a transient error. A definite failure would be wrong, because the request may still be applied.
 fn open_or_refused(what: &str, answer: &Result<impl std::fmt::Debug, Status>) -> Result<()> {
     match answer {
         Ok(answer) => bail!("{what} was answered by a minority: {answer:?}"),
         Err(status) => ensure!(
             matches!(
                 status.code(),
-                // cancelled: by the clock of the one who asks, which runs out first or second by chance
+                // The status is `Cancelled` if the client's timeout fires before the server's.
                 Code::Unavailable
                     | Code::DeadlineExceeded
                     | Code::ResourceExhausted
@@ -92,7 +92,7 @@ fn open_or_refused(what: &str, answer: &Result<impl std::fmt::Debug, Status>) ->
 /// Sends a signal that moves its customer.
 pub async fn once(client: &Client, who: &Identifier, id: &str) -> Result<sojourn_client::Receipt> {
     match client.send(signal("l.tick", who, id)).await? {
-        // one that concerns no customer is recorded nowhere
+        // A signal that matches no customer is not stored, so it would prove nothing.
         Outcome::Done(receipt) if !receipt.no_match => Ok(receipt),
         other => bail!("signal {id} of {who}: {other:?}"),
     }
@@ -102,7 +102,7 @@ pub async fn once(client: &Client, who: &Identifier, id: &str) -> Result<sojourn
 #[ignore = "slow"]
 async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> {
     let cluster = Cluster::with_links(3, Setup::default()).await?;
-    // the one that has most to lose
+    // Isolate the node that owns the most shards.
     let alone = cluster.busiest().await?;
     let others: Vec<usize> = cluster
         .running()
@@ -110,7 +110,7 @@ async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> 
         .filter(|p| *p != alone)
         .collect();
     let auditor = Auditor::of(cluster.running().into_iter().map(|p| cluster.node(p).url()))?;
-    // through the majority: a client that began with the node that is cut off would have to find the others first
+    // Connect only to the majority, so that the client does not spend time on the isolated node.
     let urls: Vec<String> = others.iter().map(|p| cluster.node(*p).url()).collect();
     let client = Client::builder(urls.join(","))
         .deadline(Duration::from_secs(40))
@@ -141,7 +141,7 @@ async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> 
     let asked = customers.iter().map(|who| {
         let minority = minority.clone();
         async move {
-            // that it concerns no customer, too, only the owner of the shard can answer
+            // Even a `no_match` receipt needs a majority, because the customer may have been created on the other side.
             let stranger = customer(&format!("stranger-{}", who.value));
             let sent = send(minority.clone(), &stranger, "l.nothing", "apart").await;
             open_or_refused(&format!("a signal of {stranger}"), &sent)?;
@@ -152,7 +152,7 @@ async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> 
         }
     });
     futures::future::try_join_all(asked).await?;
-    // a read that may be stale is answered, with its age
+    // A read that allows stale data succeeds, and reports the data's age.
     let stale = ReadOptions {
         stale: true,
         ..Default::default()
@@ -170,7 +170,7 @@ async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> 
         age > 0,
         "cut off for seconds, it says that it is {age} ms old"
     );
-    // the majority has gone on, for all customers
+    // The majority keeps serving every customer.
     more(&loading, 60).await?;
     for who in &customers {
         receipts.push(once(&client, who, "meanwhile").await?);
@@ -182,7 +182,7 @@ async fn a_minority_answers_nothing_and_after_healing_all_agree() -> Result<()> 
     cluster.verify().await?;
     acknowledged_is_never_lost(&client, &receipts).await?;
     all_there_once(&client, "majority", &books).await?;
-    // a signal without an answer is open until it is sent again; then it is there, once
+    // Resend the signals whose outcome was unknown. Each must end up applied exactly once.
     for who in &customers {
         once(&client, who, "apart").await?;
         applied_at_most_once(&client, std::slice::from_ref(who)).await?;

@@ -1,5 +1,5 @@
-//! One node of three does nothing for a while and does not know of it: clients leave it in time, and when it goes on it
-//! says nothing that was true before and is not now.
+//! Freezes one of three nodes. Clients must fail over within their deadlines, and the node must not serve stale data when it
+//! resumes.
 
 use crate::cluster::partitions::{once, wire};
 use crate::support::{customer, publish};
@@ -15,7 +15,7 @@ use std::time::Duration;
 use tonic::transport::{Channel, Endpoint};
 use tonic::{Request, Status};
 
-/// A signal that moves no customer, at one node and no other.
+/// Sends a signal that triggers no transition to one node, without the SDK's failover.
 async fn unmoving(node: Channel, who: Identifier) -> Result<Option<Receipt>, Status> {
     let mut request = Request::new(SendRequest {
         workspace: "default".into(),
@@ -52,7 +52,7 @@ async fn a_stopped_node_is_left_in_time_and_tells_nothing_old() -> Result<()> {
     unmoving(channel.clone(), customer("c0")).await?;
 
     cluster.node(stopped).pause()?;
-    // a new client does not take it for home, and calls that any node answers go to the others in time
+    // Both new and existing clients must fail over from the frozen node within their deadlines.
     let usual = Client::builder(seeds.join(","))
         .deadline(Duration::from_secs(5))
         .connect()
@@ -64,12 +64,12 @@ async fn a_stopped_node_is_left_in_time_and_tells_nothing_old() -> Result<()> {
             .journeys()
             .await?;
     }
-    // customers that the stopped one has never heard of
+    // Create customers that the frozen node does not know about.
     let newcomers: Vec<Identifier> = (0..12).map(|n| customer(&format!("n{n}"))).collect();
     for who in &newcomers {
         receipts.push(once(&client, who, "before").await?);
     }
-    // waits at its port when it goes on, sooner than the news that it owns nothing any more
+    // Queue requests on the frozen node's socket, so that it may handle them before it learns that it has lost its shards.
     let sent = newcomers
         .iter()
         .map(|who| tokio::spawn(unmoving(channel.clone(), who.clone())));
@@ -78,7 +78,7 @@ async fn a_stopped_node_is_left_in_time_and_tells_nothing_old() -> Result<()> {
     ensure!(early.is_err(), "a stopped node answered");
     cluster.node(stopped).resume()?;
     for (answer, who) in sent.await.into_iter().zip(&newcomers) {
-        // an error says that it may not have happened
+        // An error is acceptable, but a stale `no_match` receipt is not.
         if let Ok(Some(receipt)) = answer? {
             ensure!(
                 !receipt.no_match,

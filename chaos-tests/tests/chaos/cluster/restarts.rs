@@ -1,5 +1,5 @@
-//! Nodes of three that stop, die, hang and lose their disks, under load: nothing is lost, and no client sees an
-//! error that waiting within its deadline would have cured.
+//! Restarts, kills, freezes and wipes nodes of a three-node cluster under load. No signal may be lost, and clients must ride out
+//! each outage within their deadlines.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::{chance, publish};
@@ -31,7 +31,7 @@ async fn a_rolling_restart_of_all_nodes_under_load_is_seen_by_no_client() -> Res
         more(&loading, 30).await?;
     }
     if let Some(mut plain) = plain {
-        // closes its input
+        // `wait` closes the client's stdin, which tells it to stop.
         ensure!(
             plain.wait().await?.success(),
             "a plain client saw errors{}",
@@ -65,7 +65,7 @@ async fn kills_and_standstills_under_load_lose_nothing_and_make_no_second_owner(
             cluster.again(place).await?;
         } else {
             cluster.node(place).pause()?;
-            // the others notice, and go on; then it wakes and knows nothing of it
+            // Resume the node only after the others have taken over its shards.
             more(&loading, 120).await?;
             cluster.node(place).resume()?;
         }
@@ -104,7 +104,7 @@ async fn a_node_that_lost_its_disk_comes_back_as_another() -> Result<()> {
         "it is at the same addresses, and another node all the same"
     );
     more(&loading, 30).await?;
-    // the old one is still waited for; the new one is not taken for it
+    // The wiped node must join under a new ID, and not be mistaken for the member that it used to be.
     until(
         "the new node is active",
         Duration::from_secs(60),
@@ -153,7 +153,7 @@ async fn a_node_that_lost_its_disk_comes_back_as_another() -> Result<()> {
     all_there_once(&client, "disk", &books).await
 }
 
-/// A program without the SDK that sends 30 signals a second, times `SOJOURN_LOAD`, and repeats none.
+/// Starts a plain gRPC client that sends 30 signals per second, times `SOJOURN_LOAD`, and never retries.
 async fn plain_client(cluster: &Cluster) -> Result<Option<tokio::process::Child>> {
     let Some(python) = std::env::var_os("SOJOURN_PYTHON") else {
         crate::support::skipped(

@@ -116,7 +116,7 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
     settled(&pods[0], 4).await?;
     ensure!(foreign.exists());
     for name in own.iter().map(fs::DirEntry::file_name) {
-        // The lock stays, and the socket and partial files come and go.
+        // The lock file is not moved, and the socket and temporary files may have disappeared.
         let is_lasting = name != "lock" && Path::new(&name).extension().is_none();
         ensure!(
             !is_lasting || aside.join(&name).exists(),
@@ -126,7 +126,7 @@ async fn five_pods_become_three_and_a_removed_one_rejoins_only_if_asked() -> Res
     ensure!(fs::read_to_string(aside.join("node-id"))?.trim() == old.to_string());
     ensure!(fs::read_to_string(pods[3].data().join("node-id"))?.trim() == "6");
 
-    // The old data could hold any customer, so it must not outlast an erasure.
+    // The data that was set aside could contain any customer, so an erasure must delete it.
     let erase = [
         "customer",
         "erase",

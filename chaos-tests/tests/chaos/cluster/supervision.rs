@@ -1,4 +1,4 @@
-//! Panics in the actors of executions and shards. Only debug builds have the points at which they are injected.
+//! Recovery from panics in the actors of executions and shards. Only debug builds have the failpoints that inject them.
 #![cfg(debug_assertions)]
 
 use crate::support::load::{all_there_once, load, more};
@@ -128,7 +128,7 @@ async fn actors_that_panic_under_load_restart_and_lose_nothing() -> Result<()> {
     node.break_at("leadership.once")?;
     node.until_panics("shard", 1).await?;
     more(&busy, 32).await?;
-    // The shard's actor reaches its point when a child starts or fails.
+    // The shard's actor reaches its failpoint only when a child starts or fails, so make a child panic too.
     node.break_at("shard.once")?;
     node.break_at("execution-load.once")?;
     node.until_panics("shard", 2).await?;
@@ -231,7 +231,7 @@ async fn a_timer_that_panics_fires_after_the_execution_is_resumed() -> Result<()
         node.fate("o.placed", name, "order").await?;
         points.iter().try_for_each(|point| node.break_at(point))?;
         node.server.faults()?.skip(Duration::from_hours(25))?;
-        // A new catalog wakes the schedulers.
+        // Publishing a journey wakes the schedulers, so that they notice the clock change.
         publish(&node.client, &JOURNEY.replace("load", name)).await?;
         let held = node.until(name, "order", is_set_aside).await?;
         node.repair()?;

@@ -28,7 +28,7 @@ fn new_person() -> (u64, String, String) {
     (id, format!("p{id}@example.org"), format!("+15005{id}"))
 }
 
-/// The messages that the suppression list stops.
+/// The kinds of message that the suppression list blocks for this email address and phone number.
 async fn covered(client: &Client, email: &str, phone: &str) -> Result<Vec<Covers>> {
     let mut all = Vec::new();
     for address in [email, phone] {
@@ -148,7 +148,7 @@ async fn only_newer_consent_lifts_an_opt_out(server: &Server, vendors: &Vendors)
     Ok(())
 }
 
-/// Needs linking, so that any signal would create a record.
+/// Call this with identifier linking on, because any signal then creates a customer record.
 async fn notices_do_not_recreate_an_erased_customer(
     server: &Server,
     vendors: &Vendors,
@@ -165,7 +165,7 @@ async fn notices_do_not_recreate_an_erased_customer(
     let opt_out =
         json!({ "id": id, "email": email, "email_marketing_consent": { "state": "unsubscribed" } });
     send("customers/update", &opt_out).await?;
-    // The opt-out also reaches the record that its own signal created.
+    // The opt-out also applies to the customer record that the same request created.
     let record = client.customer(&key, Read::default()).await?;
     ensure!(record.attributes.contains_key("unsubscribed"), "{record:?}");
 
@@ -174,7 +174,8 @@ async fn notices_do_not_recreate_an_erased_customer(
         &format!("customer erase email={email} --reason asked -y"),
     )
     .await?;
-    // Nodes clear their recent deliveries just after the erasure. The notices below must not bring the address back.
+    // Nodes clear the hook's recent deliveries shortly after the erasure. The vendor's notifications below must not store the
+    // address again.
     let is_cleared = async || {
         let shown = run(server, "hook show shopify_events").await?;
         Ok((!shown.contains(&email)).then_some(()))
@@ -241,7 +242,7 @@ async fn presets_list_their_vendors_opt_outs_with_and_without_linking() -> Resul
     nothing_else_is_listed(&client, &vendors).await?;
     only_newer_consent_lifts_an_opt_out(&server, &vendors).await?;
 
-    // Only a record with another key knows the contact's address.
+    // HubSpot's opt-out has only a contact ID. The address must be found on a customer whose key is their email address.
     let (id, email, phone) = new_person();
     let person = (id, email.as_str(), phone.as_str());
     let flags = "app --type app.joined --customer email=/email --customer hubspot_id=/id --attribute plan=/plan";

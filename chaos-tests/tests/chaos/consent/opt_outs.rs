@@ -1,4 +1,4 @@
-//! Crosses every way of opting out with every channel and every later event.
+//! Tests every combination of opt-out method, channel and later event, such as a merge or an erasure.
 
 mod outlets;
 mod phones;
@@ -55,7 +55,7 @@ impl Way {
         }
     }
 
-    /// The channels that the opt-out must close.
+    /// The channels that this kind of opt-out must block.
     fn closes(&self) -> Vec<&'static str> {
         let all_email = [&EMAILS[..], &[EMAIL_RECEIPT]].concat();
         match self {
@@ -146,7 +146,7 @@ impl Later {
     async fn happen(self, outlets: &Outlets, person: Person) -> Result<()> {
         let (client, command) = (&outlets.shop.client, Command::new("test", "a ticket"));
         match self {
-            // An import and a retention period cover all of their cells at once.
+            // Re-imports and retention are applied to all test cases at once, not per person.
             Later::Nothing | Later::Reimport | Later::Retention => {}
             Later::Merge => {
                 // The other record's consent is newer, but was not given for these addresses.
@@ -179,7 +179,7 @@ async fn for_each<'a, T>(
     steps.buffer_unordered(AT_ONCE).try_collect().await
 }
 
-/// Contacts everybody, and describes each cell whose messages are not the expected ones.
+/// Contacts every person, and describes each test case in which the wrong messages arrived.
 async fn wrong_cells(outlets: &Outlets, cells: &[Cell<'_>], when: &str) -> Result<Vec<String>> {
     let found = for_each(cells, async |(person, way, later)| {
         if matches!(later, Later::Erasure | Later::Retention) {

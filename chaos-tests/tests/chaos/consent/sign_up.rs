@@ -158,7 +158,7 @@ async fn a_form_takes_only_its_fields_within_its_limits() -> Result<()> {
             .all(|s| s.attributes.is_empty() && s.data == r#"{"page":"home"}"#)
     );
 
-    // The published token gives no other rights, now or later.
+    // The form's token is public, so it must never work as an ordinary hook token.
     let as_hook = format!(
         "http://{}/hooks/{}",
         shop.server.http_address(),
@@ -259,7 +259,7 @@ async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> R
     run(shop, 0, "identity put crm email").await?;
     run(shop, 0, "workspace update default --record-everything true").await?;
     let [known, stranger] = ["known@example.org", "stranger@example.org"];
-    // This leaves a record with nothing but its key.
+    // Create a customer who has a key but no attributes.
     send(
         &shop.client,
         signal("shop.paid", &Identifier::new("email", known), "1"),
@@ -269,7 +269,7 @@ async fn an_audience_journey_skips_only_the_customers_that_a_form_created() -> R
     let saved = shop.client.put_audience(audience, None, "ann").await?;
     ensure!(saved.audience.is_some(), "{saved:?}");
     publish(&shop.client, PITCH).await?;
-    // A review waits until the audience is ready.
+    // Without `--at-most`, this only previews the enrolment, which waits until the audience is ready.
     run(shop, 0, "audience enrol curious pitch").await?;
 
     let all = ["Offer", "Please confirm your subscription", "Terms"];

@@ -1,4 +1,4 @@
-//! Topics, the preference page and its undo, and caps that postpone.
+//! Subscription topics, the preference page and its Undo button, and frequency caps that postpone messages.
 
 use crate::consent::restores::{backup, logged, restore};
 use crate::support::mailing::{OFFER, Shop, eventually};
@@ -110,7 +110,7 @@ async fn post(shop: &Shop, path: &str, body: &str) -> Result<Answer> {
     http::post(&url, &[("accept-language", "fr;q=0.1, xx, en;q=0.5")], body).await
 }
 
-/// What a page's Undo button posts.
+/// The form data that the page's Undo button submits.
 fn undo(page: &Answer) -> Option<String> {
     let form = page
         .body
@@ -150,7 +150,7 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
     post(shop, sale, &undo(&left).context("an undo")?).await?;
     gets(shop, "ann", "ann", "sale news").await?;
 
-    // The page was loaded before support unsubscribed her from the newsletter.
+    // Ann submits a page that she loaded before support unsubscribed her from the newsletter. That must not resubscribe her.
     run(shop, "customer unsubscribe id=ann --topic news").await?;
     let saved = post(
         shop,
@@ -167,7 +167,7 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
     .await?;
     gets(shop, "ann", "ann", "sale").await?;
 
-    // An email without a topic unsubscribes from everything.
+    // The unsubscribe link of an email without a topic opts out of everything.
     let offer = &link(shop, "Offer")?;
     post(shop, offer, ONE_CLICK).await?;
     let left = post(shop, offer, ONE_CLICK).await?;
@@ -179,7 +179,7 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
             == 200
     );
     gets(shop, "ann", "moved", "sale").await?;
-    // Her former address cannot subscribe her.
+    // A link that was sent to Ann's former address cannot subscribe her.
     ensure!(post(shop, sale, "action=save&topic=news").await?.status == 409);
     gets(shop, "ann", "ann", "sale").await?;
 
@@ -247,7 +247,7 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
         gets(shop, who, who, expected).await?;
     }
 
-    // An identifier that was linked by mistake takes the opt-outs along, but not the subscriptions.
+    // An unlinked identifier inherits the customer's opt-outs, but not their subscriptions.
     shop.start("crm.synced", "eve").await?;
     for line in [
         "customer link id=eve visitor=eve --reason test",
@@ -282,7 +282,7 @@ async fn readers_choose_topics_and_undo_only_their_own_changes() -> Result<()> {
         .remove_topic_suppression("reader0@example.org", "", "kim");
     ensure!(removal.await.is_err());
 
-    // Readers can still leave a topic that the policy has dropped but a journey sends.
+    // Recipients can still unsubscribe from a topic that a journey uses after it has been removed from the policy.
     with_file(
         shop,
         0,
@@ -364,7 +364,7 @@ async fn choices_survive_erasure_a_restore_and_an_export() -> Result<()> {
     .await?;
     gets(shop, "di", "di", "").await?;
 
-    // An opt-out from a topic that is not ours covers everything.
+    // An imported opt-out from an unknown topic counts as an opt-out from everything.
     let foreign = "email,topic,at\ned@example.org,Weekly deals,\nflo@example.org,deals,2020-01-01T00:00:00Z\ngil@example.org,News,\n";
     says(
         &with_file(shop, 0, "suppression import", foreign).await?,
@@ -401,7 +401,8 @@ async fn a_cap_postpones_messages_and_counts_those_from_before_it() -> Result<()
     );
     ensure!(dates.len() > 1, "they left together");
 
-    // Ann's record no longer has her first messages, whereas Bo's has all of his.
+    // Widen the cap's window to a day. It must apply both to Ann, whose record has already dropped her first messages, and to Bo,
+    // whose record has all of his.
     with_file(
         &shop,
         0,

@@ -65,7 +65,6 @@ pub fn table() -> Result<Vec<VendorOptOut>> {
     Ok(rows)
 }
 
-/// A different number each time.
 pub fn new_id() -> u64 {
     static NEXT: AtomicU64 = AtomicU64::new(100_000);
     NEXT.fetch_add(1, Ordering::Relaxed)
@@ -84,7 +83,7 @@ pub struct Vendors {
 }
 
 impl Vendors {
-    /// Adds the incoming half of each preset that has opt-outs, under the name `PRESET_events`.
+    /// Installs the hook of each preset that handles opt-outs, under the name `PRESET_events`.
     pub async fn connect(server: &Server, workspace: &str) -> Result<Vendors> {
         let sendgrid_key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         let mut urls = BTreeMap::new();

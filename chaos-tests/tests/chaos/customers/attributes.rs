@@ -1,4 +1,4 @@
-//! What becomes known of a customer concerns all of their executions, in one decision that is there wholly or not at all.
+//! An attribute change applies to all of a customer's executions, in one atomic decision.
 
 use crate::support::{customer, publish, send, signal};
 use anyhow::{Result, ensure};
@@ -30,13 +30,13 @@ async fn an_attribute_moves_every_order_of_its_customer_through_a_kill() -> Resu
         let placed = signal("shop.order.placed", &who, order).data(&json!({ "order": order }))?;
         send(&client, placed).await?;
     }
-    // For one order, and nothing comes of it in the others: one part.
+    // The signal is for one order, and its attribute does not affect the others, so the receipt has one part.
     let plain = signal("shop.order.seen", &who, "seen")
         .data(&json!({ "order": "o-2" }))?
         .attributes(&json!({ "mood": "good" }))?;
     let receipt = send(&client, plain).await?;
     ensure!(receipt.parts.len() == 1, "{receipt:?}");
-    // For one order, and a time becomes known to all.
+    // This signal is also for one order, but its `due` attribute affects all three executions.
     let due = signal("shop.order.seen", &who, "due")
         .data(&json!({ "order": "o-2" }))?
         .attributes(&json!({ "due": "2999-01-01T00:00:00Z" }))?;

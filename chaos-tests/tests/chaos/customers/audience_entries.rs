@@ -1,4 +1,4 @@
-//! Entries that no signal causes: `joins` under `per_day`, and dates.
+//! Journey entries that are triggered by joining an audience or by a date, and their `per_day` limit.
 
 use crate::journeys::batches::words;
 use crate::support::{customer, execution, now, publish, says, send, signal};
@@ -29,7 +29,7 @@ async fn started(client: &Client, journey: &str) -> Result<u64> {
     Ok(client.report(journey, None).await?.started)
 }
 
-/// Has these customers join `pro`, and waits until their notices have been processed.
+/// Adds these customers to the audience `pro`, and waits until the journey has admitted or refused each.
 async fn join(server: &Server, customers: Range<u32>) -> Result<()> {
     let (client, cli) = (server.client()?, server.commands());
     for number in customers.clone() {
@@ -63,7 +63,7 @@ async fn join(server: &Server, customers: Range<u32>) -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn per_day_holds_across_a_kill_and_can_be_raised() -> Result<()> {
     let mut server = Server::new(Setup::default().many_checkpoints().with_faults())?;
-    // The count starts again at midnight.
+    // The `per_day` count resets at midnight, so the test must not span it.
     server.faults()?.skip_to_noon()?;
     server.again().await?;
     let client = server.client()?;
@@ -79,7 +79,7 @@ async fn per_day_holds_across_a_kill_and_can_be_raised() -> Result<()> {
     join(&server, 5..7).await?;
     ensure!(started(&client, "welcome").await? == 3);
 
-    // Those who were refused are not tried again.
+    // Raising the limit does not admit the customers who were refused earlier.
     publish(&client, &WELCOME.replace("per_day: 3", "per_day: 9")).await?;
     join(&server, 7..8).await?;
     execution(&client, &customer("c7"), "welcome").await?;
@@ -93,7 +93,7 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
     let client = server.client()?;
     let start = now();
     let at = |minutes: i64| start + minutes * 60_000_000;
-    // Gives a customer an anniversary this many minutes after the start. Four years ago, today's date existed too.
+    // Gives a customer an anniversary this many minutes after the start. Going back four years also works on 29 February.
     let set = async |who: &str, id: &str, minutes: i64| {
         let due = jiff::Timestamp::from_microsecond(at(minutes))?;
         let due = due.to_zoned(jiff::tz::TimeZone::UTC);
@@ -111,7 +111,8 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
         })
         .await
     };
-    // The sweep arms these two, and a signal arms the third.
+    // The first two dates exist before the journey is published, so a background scan must find them. The third is scheduled by
+    // its signal.
     set("past", "first", -1).await?;
     set("swept", "first", 15).await?;
     publish(&client, ANNIVERSARY).await?;
@@ -129,7 +130,8 @@ async fn a_date_fires_once_across_kills() -> Result<()> {
     let count = started(&client, "anniversary").await?;
     ensure!(count == 3, "{count} executions started");
 
-    // An ambiguous date is never guessed. `why` names it, with or without an earlier execution, and validating warns of it.
+    // An ambiguous date is never guessed. `why` reports it whether or not the customer has had an execution, and validation warns
+    // about it.
     let cli = server.commands();
     let warnings = async || anyhow::Ok(client.validate(ANNIVERSARY).await?.problems);
     ensure!(warnings().await?.iter().all(|w| w.path != "entry[0].date"));

@@ -197,7 +197,7 @@ async fn files_are_read_as_people_save_them_and_mistakes_are_explained() -> Resu
         says(&warned, "typo.yaml:3:7: warning")?;
         says(&warned, "no signal of type `crm.sinced`")?;
     }
-    // An import mentions only the signals that nothing uses.
+    // An import suggests `--paths` only if it has signal types that nothing uses.
     let rows = server.scratch().join("rows.csv").display().to_string();
     let import = "--no-resume --type type --customer id=who";
     let import = [&["signal", "import", &rows][..], &words(import)].concat();
@@ -232,7 +232,7 @@ async fn audiences_are_refused_until_the_upgrade_is_finished() -> Result<()> {
     }
     ensure!(cli.json(&words("audience list")).await? == json!([]));
     cli.ends(0, &words("cluster upgrade --finish")).await?;
-    // The earlier release's customers are computed too.
+    // Customers created by the earlier release are included in new audiences.
     let all = cli.json(&words("customer list --count")).await?["count"].clone();
     ensure!(all.as_u64() > Some(0));
     ensure!(put(&server, "all", "!happened(never.sent)").await? == all);

@@ -10,7 +10,7 @@ use sojourn_chaos_tests::mail::MailRelay;
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::{Client, Deactivation, Identifier, Read, Signal, wire};
 
-/// A second invitation would move a customer who is already in, and email them again.
+/// In this journey, a duplicate invitation would move an enrolled customer and email them again, which makes it visible.
 const WEBINAR: &str = r#"
 journey: webinar
 entry: [{ on: webinar.invited, when: customer.country != "XX" }]
@@ -77,7 +77,7 @@ async fn a_file_enrols_each_person_once_however_often_it_is_used() -> Result<()>
     ensure!(runs(&client, "bo").await?.is_empty());
     ensure!(enrol(&cli, file, "may", &["--yes"]).await? == first);
 
-    // Neither another spelling of the file nor a new version, whose signals have other IDs, enrols anyone again.
+    // Nobody is enrolled twice, even if the file is reformatted or a new journey version changes the signals' IDs.
     let nobody = json!([0, 0, 3, [5, 6]]);
     std::fs::write(&path, PEOPLE.replace(',', ";").replace("ann@", "ANN@"))?;
     publish(&client, &WEBINAR.replace("Join us", "Come")).await?;
@@ -98,7 +98,7 @@ async fn a_file_enrols_each_person_once_however_often_it_is_used() -> Result<()>
             .all(|run| run.ended_at.is_some())
     );
 
-    // Those who have finished come back only on request, and then only once.
+    // Customers who have finished the journey re-enter only with `--again`, and only once.
     let again = ["--yes", "--again"];
     ensure!(enrol(&cli, file, "may", &again).await? == json!([1, 1, 2, [5, 6]]));
     send(&client, about("webinar.attended", "ann")).await?;

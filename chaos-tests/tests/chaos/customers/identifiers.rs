@@ -159,7 +159,7 @@ async fn the_example_crosses_four_applications_on_three_nodes() -> Result<()> {
     new_identifiers_go_to_one_customer_each(&client).await
 }
 
-/// Three people arrive at once with each new browser, and each brings a new phone number too.
+/// For each new visitor ID, three people sign in concurrently, each with a new phone number too.
 async fn new_identifiers_go_to_one_customer_each(client: &Client) -> Result<()> {
     let people = (0..24).map(|n| format!("crm_id=c{n} phone=555{n} visitor=b{}", n / 3));
     let people: Vec<String> = people.collect();
@@ -334,7 +334,7 @@ async fn the_sdk_and_imports_keep_connected_signals_in_order() -> Result<()> {
                     .await?,
             );
         }
-        // Only the server knows that these rows belong together, and they are in the wrong order.
+        // These rows are out of order, and use different identifiers that only the server knows to be one customer's.
         rows += &format!("w{n},2026-01-02T00:00:00Z,crm.deal.won,c{n},,,\n");
         rows += &format!("c{n},2026-01-01T00:00:00Z,phone.call.completed,,,p{n},\n");
     }
@@ -388,7 +388,7 @@ async fn an_empty_identifier_is_skipped_if_there_is_another() -> Result<()> {
     client
         .customer(&id("email=bo@example.com"), Read::default())
         .await?;
-    // Senders disable URLs that keep failing, so an event without a customer is reported in the body.
+    // Senders disable URLs that keep failing, so an event without a customer gets a 200 response with the problem in its body.
     let dropped = http::post(url, &[], r#"{"crm": ""}"#).await?;
     ensure!(dropped.status == 200, "{dropped:?}");
     says(&dropped.body, r#""outcome":"no_customer""#)?;

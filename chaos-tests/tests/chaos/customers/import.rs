@@ -28,7 +28,7 @@ fn counts(out: &Value) -> [u64; 4] {
 }
 
 impl Workspace {
-    /// It has a journey that welcomes Pro customers, one for birthdays, and one that waits for an upgrade.
+    /// Sets up three journeys: one welcomes Pro customers, one is for birthdays, and one waits for an upgrade.
     async fn on(server: &Server) -> Result<Workspace> {
         let (client, cli) = (server.client()?, server.commands());
         client
@@ -84,7 +84,7 @@ stages:
             .is_some_and(|consent| consent.unsubscribed_at.is_some()))
     }
 
-    /// Whether the customer is in the Pro audience, and no journey will hear of that.
+    /// Whether the customer has joined the Pro audience in a way that triggers no journey.
     async fn joined_quietly(&self, name: &str) -> Result<bool> {
         let audiences = self.customer(name).await?.audiences;
         Ok(audiences
@@ -130,7 +130,7 @@ async fn an_import_does_what_its_preview_says_and_the_newest_file_wins() -> Resu
         ensure!(space.joined_quietly("ann").await? == (plan == "pro"));
     }
 
-    // A held journey stays where it is, and an erased customer stays erased.
+    // An import neither advances a journey that is on hold nor recreates an erased customer.
     send(&space.client, about("app.joined", "cy")).await?;
     space
         .client
@@ -232,7 +232,7 @@ async fn an_import_records_opt_outs_and_never_lifts_one() -> Result<()> {
         );
     }
 
-    // The application knows this person under another key.
+    // The file's opt-out must also reach a customer who has this address as an attribute and a different key.
     let signal = Signal::new("app.seen")
         .customer("user", "42")
         .attributes(&json!({ "email": "other@x.org" }))?;
@@ -289,7 +289,7 @@ async fn an_import_finds_and_merges_linked_customers_quietly_on_any_node() -> Re
     );
     ensure!(space.joined_quietly("1").await?);
 
-    // Neither an erased person nor a second row gets in under another identifier.
+    // A different identifier must not let an erased person or a duplicate row be imported.
     space
         .cli
         .ends(

@@ -25,7 +25,7 @@ stages:
   - { stage: lost, end: lost }
 ";
 
-/// More than an index reads in one batch.
+/// More customers than an index loads in one batch.
 const CUSTOMERS: usize = 560;
 
 /// The count by stage, and the IDs of the first two pages in one order.
@@ -65,7 +65,7 @@ async fn stages(client: &Client) -> Result<String> {
             ..Default::default()
         };
         let indexed = view(client, filter("")).await?;
-        // A condition needs the customers, so it makes the server scan.
+        // The index cannot evaluate a `where` condition, so this forces a scan.
         let scanned = view(client, filter("1 == 1")).await?;
         ensure!(indexed == scanned, "{indexed:#?} {scanned:#?}");
         counts = indexed.0;
@@ -193,7 +193,7 @@ async fn a_sorted_page_has_the_first_executions_of_all_shards() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = &server.client()?;
     publish(client, SALE).await?;
-    // Each shard has more than a page, so the shards that are read last can skip some.
+    // Give each shard more than a page of executions, so that the shards read last can skip rows that sort after the page.
     let opened = stream::iter(0..120).map(|number| {
         let opened = signal("sale.opened", &customer(&format!("c{number}")), "1");
         send(client, opened)

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 const WITHIN: Duration = Duration::from_secs(60);
 
-/// Turns linking on for a CRM ID, an email address and a visitor ID, strongest first.
+/// Enables linking of CRM IDs, email addresses and visitor IDs, in that order of priority.
 pub async fn link_identifiers(client: &Client) -> Result<()> {
     let settings = wire::IdentitySettings {
         names: ["crm", "email", "visitor"].map(str::to_owned).into(),
@@ -43,7 +43,6 @@ async fn tell(client: &Client, kind: &str, id: &str, identifiers: &str) -> Resul
     send(client, signal(kind, id, identifiers)).await
 }
 
-/// The execution with an ID.
 pub async fn by_id(client: &Client, id: &str) -> Result<wire::Execution> {
     let found = client
         .get(&ExecutionRef::Id(id.into()), Read::default())
@@ -81,7 +80,7 @@ async fn executions_keep_their_ids_and_continue_across_a_chain_of_merges() -> Re
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     let (client, cli) = (server.client()?, server.commands());
     publish(&client, WELCOME).await?;
-    // This signal is decided before linking is on, under its first identifier.
+    // Linking is still off, so this signal is stored under its first identifier only.
     let first = tell(&client, "web.seen", "1", "visitor=v1 email=ada@example.com").await?;
     let id = first.parts[0].execution.clone();
     link_identifiers(&client).await?;
@@ -328,7 +327,8 @@ async fn history_from_before_a_merge_expires_with_the_customer() -> Result<()> {
     };
     tell(&client, "shop.cart.opened", "1", "visitor=stays").await?;
     tell(&client, "web.login", "2", "visitor=stays crm=1").await?;
-    // These customers become idle later than the first visitor's record, and one after the other.
+    // These customers become idle after `visitor=stays`. Once their history has expired, retention has had the chance to delete
+    // that visitor's too, which it must not do.
     for other in ["visitor=a", "visitor=b"] {
         tell(&client, "shop.cart.opened", "1", other).await?;
         tell(&client, "shop.order.paid", "2", other).await?;

@@ -46,7 +46,8 @@ async fn deliver(client: &Client, signal: Signal) -> Result<Receipt> {
     }
 }
 
-/// Both sides start an execution and the visitor opts out. Then they are linked while both receive other signals.
+/// A visitor and a CRM contact each start an execution, and the visitor opts out. The two are then linked while both receive
+/// other signals.
 async fn run_pair(client: &Client, pair: usize, receipts: &Mutex<Receipts>) -> Result<()> {
     let (visitor, crm) = (format!("visitor=v{pair}"), format!("crm=c{pair}"));
     let tell = async |kind: &str, id: &str, identifiers: &str| {
@@ -203,7 +204,8 @@ async fn a_kill_and_a_backup_lose_no_signal_execution_or_opt_out() -> Result<()>
     }
 
     let (new, _) = restored(&place, Setup::default()).await?;
-    // Later opt-outs change the shards, so only a restore without the consent log has the backup's hashes.
+    // A restore replays the opt-outs made after the backup, which changes the hashes. Delete the consent log in order to compare
+    // them.
     std::fs::remove_dir_all(Path::new(&place).join("consent"))?;
     let (plain, _) = restored(&place, Setup::default()).await?;
     has_hashes_of(&plain, &made).await?;

@@ -74,7 +74,7 @@ async fn resuming_a_batch_leaves_other_holds_alone() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (client, cli) = (server.client()?, server.commands());
     publish(&client, ORDER).await?;
-    // This customer has more executions than a record has marks.
+    // Give one customer more executions than the 32 batch markers that a customer record keeps.
     for number in 0..40 {
         order(&client, "crm=1", number, 10).await?;
     }

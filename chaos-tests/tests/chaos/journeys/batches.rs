@@ -107,7 +107,8 @@ async fn results(client: &Client, number: u64) -> Result<Vec<wire::BatchResult>>
     }
 }
 
-/// Checks that a batch of [`remind_all`] has one result for each of `ids`, and moved exactly those that are done, once.
+/// Checks that a [`remind_all`] batch has one result per ID, and that exactly the executions reported as done have moved, once
+/// each.
 async fn check_reminded(client: &Client, number: u64, ids: &[String]) -> Result<()> {
     let results = results(client, number).await?;
     let listed: BTreeSet<&String> = results.iter().map(|result| &result.execution).collect();
@@ -276,7 +277,7 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
     until_batch(&client, number, |batch| done(batch) > 0).await?;
     ensure!(cli.json(&words("batch pause 1")).await?["state"] == "paused");
     let late = enter(&client, 100..105).await?;
-    // The last executions are far beyond what the batch has reached.
+    // Stop the last selected execution, which the slow batch has not reached yet.
     let pending = results(&client, number).await?;
     let last = pending.last().context("a result")?;
     ensure!(last.outcome() == BatchOutcome::Pending);
@@ -286,7 +287,7 @@ async fn a_batch_can_be_paused_and_cancelled_and_takes_no_later_entrants() -> Re
     );
     client.stop(&ended, None, &stop).await?;
 
-    // The lists are rebuilt from history and the log alone.
+    // Delete the checkpoints, so that the batch's selection must be rebuilt from history and the log.
     server.kill()?;
     std::fs::remove_dir_all(server.data().join("checkpoints"))?;
     server.again().await?;
@@ -361,7 +362,7 @@ async fn each_execution_changes_once_despite_merges_and_a_kill() -> Result<()> {
         }
         anyhow::Ok(())
     };
-    // Executions move to other shards while they are listed, and while they are changed.
+    // Merges move executions to other shards, both while the batch selects them and while it changes them.
     let (number, ()) = tokio::try_join!(remind_all(&client, 1), log_in(0..size / 6))?;
     until_batch(&client, number, |batch| done(batch) > 0).await?;
     log_in(size / 6..size / 2).await?;

@@ -1,4 +1,4 @@
-//! Override, hold, resume, stop: as operators give them, twice, late, and over a kill.
+//! The operator commands override, hold, resume and stop, including repeated and outdated commands and crashes.
 
 use crate::support::{customer, execution, happened, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -42,7 +42,7 @@ fn command(id: &str) -> Command {
     }
 }
 
-/// The places of the actions of an execution, in order.
+/// The definition paths of an execution's actions, such as `stage/one/enter/0`, in order.
 async fn actions(client: &Client, who: &Identifier) -> Result<Vec<String>> {
     let happened = events(&timeline(client, who, "hand").await?);
     Ok(happened
@@ -143,7 +143,7 @@ async fn while_held_signals_wait_and_are_released_in_order_over_a_kill() -> Resu
     let ann = customer("ann");
     let there = latest(&ann, "hand");
     client.hold(&there, &command("hold")).await?;
-    // in this order only the way one, two, three, end can be gone
+    // The execution reaches its end only if these signals are processed in this order.
     for (n, kind) in ["a.up", "a.on", "a.nothing", "a.end"].iter().enumerate() {
         let receipt = send(&client, signal(kind, &ann, &format!("w{n}"))).await?;
         let fates: Vec<_> = receipt
@@ -192,7 +192,7 @@ async fn while_held_signals_wait_and_are_released_in_order_over_a_kill() -> Resu
     ensure!(ended.waiting == 0 && ended.outcome.as_deref() == Some("done"));
     let went = stages(&timeline(&client, &ann, "hand").await?);
     ensure!(went == ["one", "two", "three", "end"], "{went:?}");
-    // a signal that waited is a duplicate afterwards, with its first answer: held
+    // Resending a signal that was queued returns its original `held` receipt, marked as a duplicate.
     let again = send(&client, signal("a.up", &ann, "w0")).await?;
     ensure!(
         again.duplicate && again.parts.first().and_then(|p| p.fate.clone()) == Some(Fate::Held),
@@ -231,7 +231,7 @@ async fn stopped_is_stopped_and_stays_so() -> Result<()> {
         error.as_ref().is_err_and(|e| e.code() == Code::Conflict),
         "{error:?}"
     );
-    // leaving actions are not run by a stop, and bob has noticed nothing
+    // Stopping an execution does not run its stage's exit actions, and does not affect other customers.
     ensure!(actions(&client, &ann).await? == ["stage/one/enter/0"]);
     ensure!(execution(&client, &bob, "hand").await?.status() == Status::Active);
     let unknown = client

@@ -1,4 +1,4 @@
-//! A journey that is deactivated in its three ways, and activated again, over a kill.
+//! Deactivating a journey in each mode, reactivating it and deleting it, including across crashes.
 
 use crate::support::mailing::{Shop, eventually};
 use crate::support::{customer, execution, publish, says, send, signal, until_execution};
@@ -72,7 +72,7 @@ async fn held_signals_and_timers_wait_and_are_taken_in_order() -> Result<()> {
         refused.contains("refused: the journey is held"),
         "{refused}"
     );
-    // who was refused is known, and has a record though no execution
+    // The refused entry is recorded in the customer's timeline, although they have no execution.
     let kept = records(&client, &customer("new")).await?;
     ensure!(kept.len() == 1, "the refusal is on record: {kept:?}");
     let shown = execution(&client, &ann, "steps").await?;
@@ -84,7 +84,7 @@ async fn held_signals_and_timers_wait_and_are_taken_in_order() -> Result<()> {
         why.summary
     );
     server.crash().await?;
-    // bob's time comes while the journey is held: it waits
+    // Bob's timer becomes due while the journey is held, so it is queued.
     server.faults()?.skip(Duration::from_hours(1))?;
     until("bob's timer waits", Duration::from_secs(20), async || {
         let entries = timeline(&client, &bob, "steps").await?;
@@ -99,7 +99,7 @@ async fn held_signals_and_timers_wait_and_are_taken_in_order() -> Result<()> {
     client.activate("steps", "story").await?;
     until_execution(&client, &ann, "steps", "goes on", |e| e.stage == "two").await?;
     until_execution(&client, &bob, "steps", "goes on", |e| e.stage == "two").await?;
-    // what came first is taken first: ann's signal before her timer, bob's timer before his signal
+    // Queued inputs are processed in their original order: Ann's signal before her timer, and Bob's timer before his signal.
     let went = stages(&timeline(&client, &bob, "steps").await?);
     ensure!(went == ["one", "late", "two"], "bob went {went:?}");
     let went = stages(&timeline(&client, &ann, "steps").await?);
@@ -121,7 +121,7 @@ async fn dropped_signals_are_gone_and_timers_wait() -> Result<()> {
     let dropped = fate(&send(&client, signal("a.up", &ann, "up")).await?);
     ensure!(dropped.contains("drops signals"), "{dropped}");
     client.activate("steps", "story").await?;
-    // the signal is gone, the time is not
+    // The signal was dropped, but the timer still fires.
     let moved = until_execution(&client, &ann, "steps", "is late", |e| e.stage == "late").await?;
     ensure!(moved.visit == 2);
     timers_are_neither_lost_nor_early(&client, &ann, "steps", 0).await?;
@@ -173,7 +173,7 @@ async fn draining_finishes_those_inside_and_takes_no_others() -> Result<()> {
     let closed = fate(&send(&client, signal("a.start", &customer("new"), "start")).await?);
     ensure!(closed.contains("draining"), "{closed}");
     server.faults()?.skip(Duration::from_hours(1))?;
-    // whichever comes first, her time or her signal, the way leads on
+    // Ann reaches the end whether her timer or her signal is processed first.
     send(&client, signal("a.up", &ann, "up")).await?;
     send(&client, signal("a.end", &ann, "end")).await?;
     let ended = execution(&client, &ann, "steps").await?;
@@ -214,7 +214,7 @@ async fn a_journey_that_nobody_is_in_is_deleted_until_it_is_published_again() ->
     ensure!(names(&client).await?.is_empty());
     let receipt = send(&client, signal("a.start", &customer("new"), "start")).await?;
     ensure!(receipt.word() == "no_match", "{receipt:?}");
-    // what was stays, and is explained
+    // The deleted journey's executions and timelines can still be read.
     ensure!(execution(&client, &ann, "steps").await?.status() == Status::Completed);
     ensure!(stages(&timeline(&client, &ann, "steps").await?) == ["one", "two", "end"]);
 
@@ -223,7 +223,7 @@ async fn a_journey_that_nobody_is_in_is_deleted_until_it_is_published_again() ->
     let receipt = send(&client, signal("a.start", &customer("new"), "again")).await?;
     ensure!(receipt.word() == "started", "{receipt:?}");
 
-    // one version: not the live one, and none with somebody in it
+    // A version cannot be deleted while it is live or has active executions.
     publish(&client, &JOURNEY.replace("1h", "2h")).await?;
     for (version, says) in [(1, "1 active"), (2, "is live"), (3, "no version 3")] {
         let refused = client.delete_journey("steps", Some(version), "story").await;
@@ -236,7 +236,7 @@ async fn a_journey_that_nobody_is_in_is_deleted_until_it_is_published_again() ->
     let journeys = client.journeys().await?;
     let versions: Vec<u32> = journeys[0].versions.iter().map(|v| v.version).collect();
     ensure!(versions == [2], "{versions:?}");
-    // its number is not given again, and its text is the same version
+    // Republishing the deleted version's text restores it under its original number.
     publish(&client, JOURNEY).await?;
     let journeys = client.journeys().await?;
     ensure!(journeys[0].live_version == 1 && journeys[0].versions.len() == 2);
@@ -252,7 +252,7 @@ async fn a_journey_that_somebody_enters_while_it_is_deleted_stays_live() -> Resu
         publish(&client, JOURNEY).await?;
         let who = customer(&format!("c{round}"));
         if round == 0 {
-            // surely in time, so that one deletion is refused on every machine
+            // In the first round, enter before the race starts, so that at least one deletion is always refused.
             send(&client, signal("a.start", &who, "start")).await?;
         }
         let enters = async {

@@ -58,7 +58,7 @@ async fn caps_are_exact_across_nodes_restarts_and_versions() -> Result<()> {
     let first = join(&client, 0..15).await?;
     ensure!(first == [7, 8, 0], "{first:?}");
 
-    // Each node is away once, so the catalog changes its owner.
+    // Kill each node in turn, so that the catalog's owner changes at least once.
     let mut rest = [0; 3];
     for (node, customers) in [15..20, 20..60, 60..70].into_iter().enumerate() {
         cluster.kill(node)?;
@@ -125,7 +125,7 @@ async fn happened_sees_signals_from_before_the_journey_was_published() -> Result
     let setup = Setup::default().many_checkpoints();
     let server = Server::start(setup.env("SOJOURN_LIMITS__DEDUP_SECONDS", "1")).await?;
     let client = server.client()?;
-    // The attribute gives a customer a record although no journey wants the signal.
+    // No journey uses this signal yet, so it needs an attribute in order to be stored.
     let bought = async |who: &str| {
         let bought = signal("shop.bought", &customer(who), "bought");
         send(&client, bought.attributes(&json!({ "plan": "gold" }))?).await
@@ -141,7 +141,7 @@ async fn happened_sees_signals_from_before_the_journey_was_published() -> Result
     .await?;
     bought("recent").await?;
     publish(&client, OFFER).await?;
-    // From now on, the signal alone is enough.
+    // Now that a journey uses this signal type, it is stored even without an attribute.
     send(&client, signal("shop.bought", &customer("new"), "bought")).await?;
 
     for (who, stage) in [
@@ -189,7 +189,7 @@ async fn moves_that_an_earlier_release_did_not_count_by_transition_are_reported(
     ensure!(flows == [(2, 1), (1, 1)], "{before:?}");
     let finish = ["cluster", "upgrade", "--finish"];
     server.commands().ends(0, &finish).await?;
-    // Adopting the owner's counts takes a log entry, and keeps them as they are.
+    // After the upgrade, the replicas adopt the owner's transition counts through a log entry. That must not change the report.
     let after = until("the counts are adopted", WHOLE, async || {
         let report = client.report("aufnahme", None).await?;
         Ok((report.positions != before.positions).then_some(report))

@@ -1,5 +1,4 @@
-//! Journeys that mean harm, sent to a running server: each is refused with line and column, none is published, and the
-//! server goes on deciding meanwhile.
+//! Malformed and malicious journey definitions are refused with a line and a column, while the server keeps processing signals.
 
 use crate::support::{customer, execution, healthy, publish, send, signal};
 use anyhow::{Result, bail, ensure};
@@ -9,10 +8,10 @@ use sojourn_client::wire::event::What;
 use sojourn_client::{Client, Code};
 use std::time::{Duration, Instant};
 
-/// What is left of a journey when one line is bad.
+/// A valid start of a journey, to which the test cases append their stages.
 const AROUND: &str = "journey: j\nentry: [{ on: a.b }]\nstages:\n";
 
-/// A hostile text, the line of its problem (0: any, or the whole), and a part of the error.
+/// Each case has an invalid definition, the line of its error (0 for any line), and a part of the message.
 fn cases() -> Vec<(String, u32, &'static str)> {
     let stage = |inside: &str| {
         format!("{AROUND}  - stage: x\n    {inside}\n  - {{ stage: y, end: done }}\n")
@@ -144,14 +143,14 @@ fn cases() -> Vec<(String, u32, &'static str)> {
     ]
 }
 
-/// That a text is refused, with a problem at the line that says so, by publish and by validate.
+/// Checks that both publishing and validation reject `text`, with an error at `line` that contains `says`.
 async fn refused(client: &Client, text: &str, line: u32, says: &str) -> Result<()> {
     let begun = Instant::now();
     let error = match client.publish(text, "story").await {
         Ok(published) => bail!("it was published: {published:?}"),
         Err(error) => error,
     };
-    // a debug build is some twenty times slower than a release build
+    // The limit is generous because a debug build is about twenty times slower than a release build.
     ensure!(
         begun.elapsed() < Duration::from_secs(15),
         "it took {:?}",
@@ -164,7 +163,7 @@ async fn refused(client: &Client, text: &str, line: u32, says: &str) -> Result<(
     );
     let mut there = false;
     for violation in error.violations() {
-        // text:LINE:COLUMN: path; the last may say how many more there are
+        // The field has the form `text:LINE:COLUMN: path`. The last violation may instead say how many were omitted.
         let Some(place) = violation.field.strip_prefix("text:") else {
             ensure!(
                 violation.description.ends_with("more"),
@@ -207,7 +206,7 @@ async fn each_is_refused_with_its_place_while_the_server_goes_on() -> Result<()>
             let shown: String = text.chars().take(80).collect();
             wrong.push(format!("case {n} {shown:?}: {error:#}"));
         }
-        // a customer moves in between
+        // The server must still process signals after each case.
         let receipt = send(&client, signal("c.d", &ann, &format!("between{n}"))).await?;
         ensure!(receipt.word() == "moved", "after case {n}: {receipt:?}");
     }
@@ -224,7 +223,7 @@ async fn each_is_refused_with_its_place_while_the_server_goes_on() -> Result<()>
     Ok(())
 }
 
-/// Waits for nothing and goes round forever.
+/// A journey that loops forever without waiting for a signal or a timer.
 const CIRCLE: &str = r#"
 journey: circle
 entry: [{ on: a.start }]

@@ -21,7 +21,7 @@ stages:
 ";
 const PERIOD: i64 = 3_600_000_000;
 
-/// Sends a login after the time `before`, and returns the due time of the one timer that it leaves.
+/// Sends a login, checks that it restarted the idle timer no earlier than `before`, and returns the timer's due time.
 async fn log_in(client: &Client, who: &Identifier, id: &str, before: i64) -> Result<i64> {
     send(client, signal("app.login", who, id)).await?;
     let timers = execution(client, who, "quiet").await?.timers;
@@ -36,7 +36,7 @@ async fn log_in(client: &Client, who: &Identifier, id: &str, before: i64) -> Res
 
 async fn fires_once_at(server: &Server, who: &Identifier, due: i64) -> Result<()> {
     let (client, clock) = (&server.client()?, server.faults()?);
-    // The last second passes normally, so that a timer could still fire early.
+    // Let the last second pass in real time, so that a timer that fires early is caught.
     clock.skip_to(due - 1_000_000)?;
     until_execution(client, who, "quiet", "is dormant", |e| e.stage == "dormant").await?;
     let fired = timers_are_neither_lost_nor_early(client, who, "quiet", clock.now()?).await?;
@@ -75,7 +75,8 @@ async fn a_merge_counts_only_the_logins_that_pass_where() -> Result<()> {
         let timers = execution(&client, who, "quiet").await?.timers;
         Ok::<_, anyhow::Error>(timers.first().context("a timer")?.due)
     };
-    // The customer with the `id` keeps their key, so the second execution moves to another record.
+    // The record keyed by `id` survives the merge. Ann's execution therefore stays in place, whereas Bo's moves from his device's
+    // record.
     for (name, in_journey) in [("ann", 0), ("bo", 1)] {
         let both = [customer(name), Identifier::new("device", name)];
         let (inside, outside) = (&both[in_journey], &both[1 - in_journey]);
@@ -114,7 +115,7 @@ async fn an_import_counts_earlier_logins_up_to_their_first_gap() -> Result<()> {
         }
         anyhow::Ok(())
     };
-    // All three have the same first and last login.
+    // All three customers have the same first and last login times.
     log_in_on("evicted", [30, 20, 10, 1]).await?;
     until("the customer leaves memory", WHOLE, async || {
         let (_, metrics) = server.http("/metrics").await?;

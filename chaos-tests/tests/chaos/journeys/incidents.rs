@@ -1,11 +1,11 @@
-//! Incidents that no cause ends are cleared by hand, also of executions that ended and left memory.
+//! Operators can clear incidents manually, even on executions that have ended and been evicted from memory.
 
 use crate::support::{customer, execution, publish, send, signal};
 use anyhow::{Result, ensure};
 use sojourn_chaos_tests::process::{Server, Setup};
 use sojourn_client::{Code, Command, ExecutionRef};
 
-/// Its last action needs what never arrives.
+/// The end stage's action uses a value that is never set, which raises an incident.
 const LOST: &str = r#"
 journey: lost
 reentry: { mode: after_exit }

@@ -23,7 +23,7 @@ stages:
   - { stage: lost, end: lost }
 "#;
 
-/// Needs a fact and a signal that the first version ignored.
+/// Version 2 uses signal data and a signal type that version 1 ignored.
 const SECOND: &str = r#"
 journey: trial
 entry: [{ on: web.trial.started }]
@@ -202,7 +202,7 @@ async fn a_waiting_email_is_sent_by_the_rules_of_its_own_version() -> Result<()>
         "execution retry {} {} --reason now",
         waiting.id, waiting.owed[0].number
     );
-    // The scheduled attempt may get there first.
+    // Ignore the exit code, because the automatic retry may already have sent the email.
     server.commands().run(words(&retry)).await?;
     until_execution(&client, &ann, "trial", "is settled", |e| e.owed.is_empty()).await?;
     let subjects: Vec<String> = relay.got().iter().map(|m| m.header("Subject")).collect();

@@ -61,14 +61,14 @@ async fn set_date(client: &Client, kind: &str, who: &str, starts: i64) -> Result
     send(client, signal.data(&data)?).await.map(drop)
 }
 
-/// The round of the reminder that is armed.
+/// The round number of the next reminder, if one is scheduled.
 fn next_round(execution: &Execution) -> Option<u32> {
     let mut timers = execution.timers.iter();
     let timer = timers.find(|timer| timer.kind() == TimerKind::Reminder);
     timer.map(|timer| timer.round)
 }
 
-/// Waits until nothing is left to send before this round, and returns the subjects that the customer has received.
+/// Waits until reminder round `next` is scheduled and no email is pending. Returns the subjects that the customer has received.
 async fn received(
     client: &Client,
     relay: &MailRelay,

@@ -1,4 +1,4 @@
-//! Time, with a kill -9 between arming and firing: nothing is lost, nothing early, nothing twice.
+//! Timers fire exactly once and never early, even if the server is killed between arming and firing.
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Result, ensure};
@@ -64,7 +64,7 @@ async fn started() -> Result<Server> {
     Ok(server)
 }
 
-/// The earliest timer of the customers who are named after the journeys.
+/// The earliest due time over all test journeys. Each has one customer with the journey's name.
 async fn next_due(client: &Client) -> Result<Option<i64>> {
     let mut timers = Vec::new();
     for (name, _) in JOURNEYS {
@@ -81,7 +81,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
         let who = customer(name);
         send(&client, signal(&format!("t.{name}"), &who, "start")).await?;
     }
-    // beside each that fires, one whose timer is left behind, or whose signal came
+    // Add two customers whose timers must not move them: one leaves the stage, and the other sends the awaited signal.
     let (left, opened) = (customer("left"), customer("opened"));
     send(&client, signal("t.delay", &left, "start")).await?;
     send(&client, signal("t.up", &left, "up")).await?;
@@ -90,7 +90,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
     server.kill()?;
     server.faults()?.skip(Duration::from_hours(1))?;
     server.again().await?;
-    // Each later timer's last seconds pass normally, so that it could fire early.
+    // Let the last two seconds before each remaining timer pass in real time, so that one that fires early is caught.
     for _timer in 0..20 {
         let Some(due) = next_due(&client).await? else {
             break;
@@ -148,7 +148,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
         let fired = timers_are_neither_lost_nor_early(&client, &who, name, clock.now()?).await?;
         let count = fired.len();
         match name {
-            // a repeat that missed some fires once for them; its last round is its fourth at most
+            // A repeating timer fires only once for all the rounds that it missed, and this one has at most four rounds.
             "rhythm" => ensure!((1..=4).contains(&count), "{name} fired {fired:?}"),
             "escalate" => ensure!(count == 2, "{name} fired {fired:?}"),
             _ => ensure!(count == 1, "{name} fired {fired:?}"),
@@ -163,7 +163,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
         "the escalation was done once: {escalated:?}"
     );
 
-    // what was left behind did not fire
+    // Leaving the stage cancelled its timer.
     let fired = timers_are_neither_lost_nor_early(&client, &left, "delay", clock.now()?).await?;
     ensure!(fired.is_empty(), "a timer of an old visit fired: {fired:?}");
     ensure!(execution(&client, &left, "delay").await?.stage == "two");

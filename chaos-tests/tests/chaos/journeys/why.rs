@@ -1,4 +1,4 @@
-//! Why a customer is where they are.
+//! `execution why`, which explains what an execution is waiting for.
 
 use crate::support::{customer, execution, publish, send, signal};
 use anyhow::{Context, Result, ensure};
@@ -66,7 +66,7 @@ async fn a_loan_in_offer_sent_knows_its_four_ways_out() -> Result<()> {
         "since when, as the signals say, and when that came here: {}",
         why.summary
     );
-    // the same for users
+    // The CLI gives the same explanation.
     let shown = server
         .run([
             "execution",
@@ -93,7 +93,7 @@ async fn a_condition_over_two_applications_says_which_part_holds() -> Result<()>
     let client = server.client()?;
     let scoring = Endpoint {
         name: "scoring".into(),
-        // nothing listens there; what is owed does not hold up the customer
+        // Nothing listens on this port. The pending webhook does not block the execution.
         url: "http://127.0.0.1:9/".into(),
         ..Endpoint::default()
     };

@@ -192,7 +192,7 @@ async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() 
     }
     ensure!(client.broadcasts().await?.is_empty() && shop.relay.asked().is_empty());
 
-    // Only this audience asks about `email.sent`.
+    // This audience is the only definition that uses `email.sent`.
     let readers =
         "audience: readers\nwhen: happened(email.sent, 1d) && happened(email.clicked, 1d)\n";
     client.put_audience(readers, None, "ann").await?;
@@ -232,7 +232,7 @@ async fn a_broadcast_needs_a_ceiling_and_is_sent_once_to_those_who_may_get_it() 
         (counts.opened, counts.clicked, counts.unsubscribed) == (1, 1, 1)
     })
     .await?;
-    // Nothing names `email.sent` here.
+    // The `messages` report counts the broadcast's emails and their outcomes too.
     for (outcome, total) in [(None, 2), (Some("clicked"), 1), (Some("unsubscribed"), 1)] {
         let found = email_events(client, "sent", "broadcast", outcome).await?;
         ensure!(found == json!({ "news": total }), "{outcome:?}: {found}");
@@ -334,7 +334,7 @@ async fn a_waiting_email_is_withdrawn_by_a_merge_with_someone_who_has_had_it() -
     }
     run(&cli, 0, &format!("{SEND} --at-most 4")).await?;
     until_news(client, "two wait", |_, c| (c.sent, c.entered) == (2, 4)).await?;
-    // The waiting record keeps its key in one merge, and gives it up in the other.
+    // The record with the pending email is the survivor in one merge, and is merged away in the other.
     for (from, into) in [(1, 0), (2, 3)].map(|(from, into)| (address(from), address(into))) {
         let merge = format!("customer merge email={from} --into email={into} --reason test");
         run(&cli, 0, &merge).await?;
@@ -397,7 +397,7 @@ async fn on_three_nodes_each_member_enters_once_despite_a_kill_and_opt_outs() ->
         counts.skipped > 0 && counts.sent + counts.skipped == members as u64,
         "{counts:?}"
     );
-    // Delivery is at least once, but a second entry would have another Message-ID.
+    // An email may be delivered twice with the same Message-ID. A second ID would mean that a member entered the broadcast twice.
     let messages: BTreeSet<String> = mails.iter().map(|mail| mail.header("Message-ID")).collect();
     ensure!(messages.len() == reached.len());
     let entries = client.batch(1).await?.counts.context("counts")?;

@@ -38,7 +38,7 @@ async fn acknowledged(client: &Client, signal: Signal) -> Result<()> {
     .await
 }
 
-/// Has a customer opt out, buy or be suppressed, and returns when that was acknowledged.
+/// Makes a customer buy, opt out or be suppressed, and returns the time of the acknowledgement.
 async fn leave(client: &Client, n: usize) -> Result<(String, Instant)> {
     let who = customer(&format!("c{n}"));
     match n % 3 {

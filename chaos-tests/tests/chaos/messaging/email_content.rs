@@ -1,4 +1,4 @@
-//! What an email says and how to see it first: previews, test sends, Try, tracked links and the inbox.
+//! Email content and the ways to check it: previews, test sends, trial runs, tracked links and the development inbox.
 
 mod source;
 
@@ -81,7 +81,7 @@ async fn order(client: &Client, who: &str, order: &str) -> Result<()> {
     .map(drop)
 }
 
-/// Both parts of a message, with the unsubscribe link of a preview.
+/// An email's text and HTML parts, with the unsubscribe link replaced by the placeholder that previews use.
 fn parts(mail: &Mail) -> [String; 2] {
     let header = mail.header("List-Unsubscribe");
     let link = header.trim().trim_matches(['<', '>']);
@@ -125,7 +125,7 @@ async fn the_preview_is_what_the_relay_receives() -> Result<()> {
         "Nobody was unsubscribed",
     )?;
 
-    // A sample customer gets the fallback, and a value without one is an error.
+    // In a preview for a sample customer, missing values use their fallback. Those without one are reported.
     let sample = PreviewTemplateRequest {
         name: "thanks".into(),
         attributes: json!({ "name": null, "email": "a@example.org" }).to_string(),
@@ -179,7 +179,7 @@ async fn a_test_email_is_not_tracked_and_not_capped() -> Result<()> {
         "{test:?}"
     );
     ensure!(!preview.html().contains("/mail/c/") && !preview.html().contains("/mail/o/"));
-    // The customer's second message is still within the cap.
+    // Test emails do not count towards the frequency cap, so Ann's second real email is still sent.
     order(&client, "ann", "b").await?;
 
     let two = client
@@ -279,7 +279,7 @@ async fn only_a_reader_moves_the_order_that_sent_the_email() -> Result<()> {
         }
         Ok(stages)
     };
-    // Each response is sent after its signal has been applied.
+    // The server responds only after applying the tracking signal, so no polling is needed.
     for (method, kind, agent, stage) in [
         ("HEAD", "o", "Mail", "mailed"),
         ("GET", "o", "Mail", "opened"),
@@ -400,7 +400,7 @@ async fn try_renders_templates_and_fails_as_production_would() -> Result<()> {
     Ok(())
 }
 
-/// `sojourn dev`. Its nodes stop when it is killed.
+/// A running `sojourn dev`, which is killed when dropped.
 struct Dev(Child);
 
 impl Drop for Dev {

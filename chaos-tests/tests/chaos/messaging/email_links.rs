@@ -1,4 +1,4 @@
-//! Whom the links in an email act for, and that nothing from before an erasure brings the customer back.
+//! Which customer an email's tracking and unsubscribe links affect. Links from before an erasure must not recreate the customer.
 
 use crate::compatibility::upgrade::start_on_kept_with;
 use crate::privacy::erasure::is_refused;
@@ -15,7 +15,7 @@ use sojourn_chaos_tests::wait::until;
 use sojourn_client::{Identifier, Read};
 use std::time::Duration;
 
-/// Remembers every customer who gets a signal about a message.
+/// A journey that every email event starts, which shows whom the event was attributed to.
 const LISTENER: &str = "
 journey: listener
 entry: [{ on: [email.opened, email.clicked, email.bounced, email.sent, sendgrid.open, friend.thanked] }]
@@ -24,7 +24,7 @@ stages: [{ stage: heard, end: done }]
 
 const CONTENT: &str = r#"subject: News, text: "Stop (unsubscribe:)", html: '<a href="https://example.org/a">A</a> <a href="unsubscribe:">Stop</a>'"#;
 
-/// A name, the email's keys, and whether the reader's open and their opt-out count as the customer's.
+/// Each case has a name, the email action's YAML, and whether the recipient's open and opt-out are attributed to the customer.
 const READERS: [(&str, &str, bool, bool); 6] = [
     ("own", "to: '{{ customer.email }}'", true, true),
     ("work", "to: '{{ customer.work_email }}'", true, true),
@@ -51,7 +51,7 @@ fn journey(name: &str, keys: &str) -> String {
     )
 }
 
-/// Starts at feature level 8, whose links are those of the last release.
+/// Starts on data from release 0.2.0 (feature level 8), so that emails initially use the old link format.
 async fn open() -> Result<Shop> {
     let relay = MailRelay::listen(0).await?;
     let setup = with_relay(Setup::default(), &relay.url())
@@ -348,7 +348,7 @@ async fn nothing_from_before_an_erasure_brings_the_customer_back() -> Result<()>
         );
     }
 
-    // A customer who has come back is reached by new links and newly addressed signals.
+    // Once an erased customer has returned, new links and new signals reach them again.
     let new = mail(&shop, "own", "gone-survivor")
         .await?
         .context("an email")?;

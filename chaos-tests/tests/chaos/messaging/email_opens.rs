@@ -7,7 +7,7 @@ use sojourn_chaos_tests::process::Setup;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-/// A second open, or a click before the first, leads to `wrong`.
+/// A second open, or a click with no open before it, leads to the stage `wrong`.
 const NEWS: &str = r#"
 journey: news
 entry: [{ on: web.signup }]

@@ -1,4 +1,4 @@
-//! E-mails, records in other applications, signals between customers: what they say, and what journeys learn of them.
+//! The email, record and signal actions: their content, and how their results reach the journey.
 
 use crate::support::{customer, execution, publish, send, signal, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -20,7 +20,7 @@ async fn with_relay() -> Result<(Server, MailRelay, Client)> {
     Ok((server, relay, client))
 }
 
-/// One who signed up, with a name and an address.
+/// A sign-up signal with these attributes.
 fn signed_up(who: &str, attributes: &serde_json::Value) -> Result<Signal> {
     Ok(signal("web.signup", &customer(who), who).attributes(attributes)?)
 }
@@ -102,12 +102,12 @@ async fn an_email_says_what_its_template_says_and_users_text_stays_text() -> Res
 
     let gone = serde_json::json!({ "email": "gone@example.org", "name": "Gone" });
     send(&client, signed_up("gone", &gone)?).await?;
-    // the signal of the bounce is decided before the result of the action
+    // The bounce signal is processed before the action's failure, so wait for both the stage and the incident.
     until_execution(&client, &customer("gone"), "welcome", "is lost", |e| {
         e.stage == "lost" && e.incident.is_some()
     })
     .await?;
-    // who does not want any more gets none, and the timeline says so
+    // An unsubscribed customer gets no email, and the timeline records why.
     let no = serde_json::json!({ "email": "eve@example.org", "name": "Eve", "unsubscribed": true });
     send(&client, signed_up("eve", &no)?).await?;
     let eve = customer("eve");
@@ -183,7 +183,7 @@ async fn a_dead_relay_holds_up_nothing_and_gets_its_mail_when_it_is_back() -> Re
         "record": "contact", "id": "c7", "fields": { "orders": 1 },
     });
     ensure!(one == Some(&expected), "{one:?}");
-    // the other customer was notified of each
+    // Each execution's `signal` action reached the other customer.
     let boss = client.customer(&customer("boss"), Read::default()).await?;
     ensure!(boss.runs.len() == 20, "{:?}", boss.runs);
     let relay = MailRelay::listen(port).await?;
@@ -276,7 +276,7 @@ async fn who_reads_follows_links_or_wants_no_more_says_so_to_the_journey() -> Re
     let forged = link("c")?.replacen("/c/", "/u/", 1);
     ensure!(server.http(&forged).await?.0 == 404, "a link is another");
 
-    // a program that looks at links does not unsubscribe anybody; the one click does
+    // A GET request, such as a link scanner's, must not unsubscribe anyone. The one-click POST does.
     ensure!(server.http(&link("u")?).await?.0 == 200);
     let bill = async |id: &str| -> Result<Vec<String>> {
         let before = relay.got().len();
@@ -316,7 +316,7 @@ async fn caps_and_quiet_hours_hold_over_all_journeys_and_restarts() -> Result<()
         Ok(())
     };
     let ann = customer("ann");
-    // four journeys write at once, and two of them may
+    // Four journeys send an email at once, but the cap allows only two.
     send(&client, signal("web.news", &ann, "n1")).await?;
     all_done(&client, &ann).await?;
     ensure!(relay.got().len() == 2, "{:?}", relay.got());
@@ -335,7 +335,7 @@ async fn caps_and_quiet_hours_hold_over_all_journeys_and_restarts() -> Result<()
         "{shown}"
     );
 
-    // an hour around now: e-mails wait for its end
+    // Set quiet hours around the current time. Emails must wait until they end.
     let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
     let clock = |minutes: i64| -> Result<String> {
         let at = now.checked_add(jiff::Span::new().minutes(minutes))?;

@@ -67,7 +67,7 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
         "no workspace",
     )?;
 
-    // Ann's email has started but can still be called off. The others are queued, and a call is waiting for a worker.
+    // Ann's email is in progress but can still be cancelled. The other emails are queued, and a call is waiting for a worker.
     shop.relay.stall(Some(Step::Recipient));
     shop.start("shop.news", "ann").await?;
     eventually("an email has started", || shop.relay.stalled() == 1).await?;
@@ -110,7 +110,7 @@ async fn paused_messages_wait_until_they_are_resumed_or_discarded() -> Result<()
     ensure!(sent() == (2, 2, 1), "{:?}", sent());
     ensure!(shop.subjects("cat@example.org").is_empty());
 
-    // The backup has Dan's email as pending, although the original goes on to deliver it.
+    // The backup records Dan's email as pending, although the original server then delivers it.
     shop.relay.stall(Some(Step::End));
     shop.start("shop.news", "dan").await?;
     let place = shop.server.scratch().join("backups").display().to_string();
@@ -238,7 +238,7 @@ async fn a_long_pause_keeps_messages_in_order_and_a_merge_does_not_delay_them() 
     let subjects = Vec::from_iter(shop.relay.got().iter().map(|mail| mail.header("Subject")));
     ensure!(subjects == ["Welcome", "Reminder"], "{subjects:?}");
 
-    // Cat's email is queued behind Bob's when she is merged, and the pause then recalls it.
+    // Cat is merged while her email is queued behind Bob's. The pause must still take it out of the queue.
     shop.relay.stall(Some(Step::End));
     shop.start("shop.news", "bob").await?;
     eventually("an email has started", || shop.relay.stalled() == 1).await?;

@@ -1,4 +1,4 @@
-//! Connections to the relay are reused without asking first.
+//! Connections to the relay are reused without first checking that they are still open.
 
 use crate::support::mailing::{OFFER, Shop, eventually};
 use crate::support::publish;

@@ -1,4 +1,4 @@
-//! The check at the moment of sending: exits, holds, quiet hours, other channels and mail to staff.
+//! The checks made just before a message is sent: exits, holds and quiet hours, for email, other channels and mail to staff.
 
 use crate::support::mailing::{OFFER, Shop, eventually};
 use crate::support::{customer, execution, publish, says, until_execution};
@@ -50,7 +50,7 @@ async fn messages_in_the_queue_are_withdrawn_by_what_happens_while_they_wait() -
     let shop = Shop::open(Setup::default().env("SOJOURN_EMAIL__CONNECTIONS", "1")).await?;
     publish(&shop.client, CART).await?;
     shop.relay.stall(Some(Step::Recipient));
-    // The first message is past its first check, and the others queue behind it.
+    // The first email passes its initial check and stalls at the relay. The others queue behind it.
     shop.start("shop.left", "first").await?;
     eventually("the relay is asked", || shop.relay.stalled() == 1).await?;
     for who in ["pays", "stopped", "quits", "browses", "waits"] {
@@ -208,7 +208,8 @@ async fn a_purchase_during_a_hold_withdraws_the_paused_reminder() -> Result<()> 
     eventually("the relay is asked", || shop.relay.stalled() == 1).await?;
     let ann = latest(&customer("ann"), "cart");
     shop.client.hold(&ann, &Command::new("cy", "test")).await?;
-    // These are released one at a time, which gives the reminder the chance to overtake the purchase.
+    // Queued signals are processed one at a time after the resume. A long queue gives the reminder a chance to wrongly overtake
+    // the purchase.
     for _ in 0..30 {
         shop.start("shop.looked", "ann").await?;
     }

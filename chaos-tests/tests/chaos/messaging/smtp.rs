@@ -1,4 +1,4 @@
-//! Sojourn's side of SMTP: whose fault a refusal is, timeouts, TLS and login, and the relay's health.
+//! The SMTP client: classifying rejections, timeouts, TLS, authentication and the relay's health.
 
 use crate::support::mailing::{OFFER, Shop, eventually, with_relay};
 use crate::support::{customer, execution, publish, says, send, signal, skipped, until_execution};

@@ -249,7 +249,7 @@ stages:
   - { stage: done, end: done }
 ";
 
-/// An email that waits through a migration describes the stage that its reader is in now.
+/// An email that is pending during a migration is rendered with the execution's new stage.
 async fn migration(server: &Server, relay: &MailRelay) -> Result<()> {
     let client = server.client()?;
     let text = "Subject: Hi\n\n{{ execution.stage_title }}";

@@ -58,12 +58,12 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
         &cli.ends(1, &["template", "delete", "old"]).await?,
         "needed by 1 waiting email",
     )?;
-    // Some of these deadlines end during the search for waiting emails.
+    // Some of these deadlines expire during the search for pending emails. An incomplete search must not allow the deletion.
     for millis in 1..=40 {
         let hurried = client.with_deadline(Duration::from_millis(millis));
         ensure!(hurried.delete_template("old", "test").await.is_err());
     }
-    // A customer who is loaded from a checkpoint is searched without being unpacked.
+    // After a restart, the search must also find the email in a customer record that has not been decoded yet.
     server.stop().await?;
     server.again().await?;
     let (client, cli) = (server.client()?, server.commands());

@@ -58,7 +58,7 @@ async fn tell(client: &Client, kind: &str, customers: Range<u32>) -> Result<()> 
     Ok(())
 }
 
-/// Makes alerts react at once, and notifies a new endpoint.
+/// Removes the alert delays, and returns a mock endpoint that receives the notifications.
 async fn pager(cli: &Cli) -> Result<MockApi> {
     let api = MockApi::start(|_| (200, Value::Null)).await?;
     run(cli, 0, &format!("endpoint put pager --url {}", api.url)).await?;
@@ -78,7 +78,7 @@ async fn paged(api: &MockApi, count: usize) -> Result<Vec<String>> {
     requests.iter().map(|one| describe(&one.body)).collect()
 }
 
-/// Waits until an alert is as wanted and has no pending notifications.
+/// Waits until an alert satisfies `is_wanted` and has no pending notifications.
 async fn alert(client: &Client, id: u64, is_wanted: impl Fn(&Alert) -> bool) -> Result<Alert> {
     let mut last = Vec::new();
     let what = format!("alert {id}");
@@ -108,7 +108,7 @@ async fn checks(server: &Server, result: &str) -> Result<u64> {
     Ok(count.unwrap_or("0").parse()?)
 }
 
-/// Waits until a whole check has begun and ended.
+/// Waits for an evaluation of the alerts that starts after this call and has this result.
 async fn next_check(server: &Server, result: &str) -> Result<()> {
     let wanted = checks(server, result).await? + 2;
     until(&format!("a {result} check"), WHOLE, async || {
@@ -151,7 +151,7 @@ async fn stalled_customers_fire_once_and_resolve_at_half_the_threshold() -> Resu
         r#"sojourn_alert_firing{kind="stalled",subject="trial/waiting",workspace="default"} 1"#,
     )?;
 
-    // A restore reads every customer from a checkpoint, where a restart may only replay the log.
+    // Test a restore too. It loads every customer from a checkpoint, whereas a restart might just replay the log.
     let place = server.scratch().join("backups").display().to_string();
     cli.ends(0, &["backup", "now", "--to", &place]).await?;
     let (copy, _) = restored(&place, Setup::default()).await?;
@@ -192,7 +192,7 @@ async fn an_unavailable_endpoint_fires_until_it_accepts_a_request() -> Result<()
     let crm = MockApi::start(move |_| (answer.load(Ordering::SeqCst), Value::Null)).await?;
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
-    // The retry is an hour away, so the restarted node learns nothing about the endpoint.
+    // With an hour of backoff, the node makes no new attempt after its restart, and the alert must persist without one.
     let endpoint = Endpoint {
         name: "crm".into(),
         url: crm.url.clone(),
@@ -215,7 +215,7 @@ async fn an_unavailable_endpoint_fires_until_it_accepts_a_request() -> Result<()
     client.put_endpoint(once, "test").await?;
     alert(&client, 1, is_resolved).await?;
 
-    // An action that was given up counts until someone deals with it.
+    // An action that has failed permanently keeps the alert firing until an operator clears it.
     status.store(400, Ordering::SeqCst);
     tell(&client, "lead.created", 2..3).await?;
     alert(&client, 2, |a| a.count == 1).await?;

@@ -1,4 +1,4 @@
-//! `apply` and `pull`: a directory is applied whole or not at all, and state that files don't express is kept.
+//! `apply` and `pull`. One invalid file prevents all changes, and state that the files do not describe is preserved.
 
 use crate::support::guarded::Guarded;
 use crate::support::mock_api::{Bench, Files, MockApi};
@@ -18,7 +18,7 @@ use tokio::net::{TcpListener, TcpStream};
 /// A file of every kind, each after a line `=== PATH`.
 const DIRECTORY: &str = include_str!("apply_directory.txt");
 
-/// The file, a part of it, what replaces that part, and the error that results.
+/// Each case has a file, the text to replace, its replacement, and the expected error.
 #[rustfmt::skip]
 const MISTAKES: &[(&str, &str, &str, &str)] = &[
     ("workspace.yaml", "Europe/Berlin", "Europe/Atlantis", "IANA time zone"),
@@ -242,7 +242,7 @@ async fn state_survives_an_update(bench: &Bench, site: &str) -> Result<()> {
     ensure!(!bench.client.path_definition("signups").await?.active);
     ensure!(bench.client.hook("form").await?.address == url);
 
-    // Neither an older definition nor new tests may end a rollout.
+    // Applying an older definition or new tests must not end a gradual rollout.
     edit(files, "journeys/welcome.yaml", "after: 1d", "after: 3d")?;
     let publish = format!("journey publish {site}/journeys/welcome.yaml --share 10");
     bench.run(0, &publish).await?;

@@ -77,7 +77,7 @@ async fn changes_made_elsewhere_are_reported_kept_or_overwritten() -> Result<()>
     )?;
     ensure!(pull(&cli).await?.1 == edited);
 
-    // Keeping a change does not make it safe to overwrite next time.
+    // Drift that was kept must be reported again by the next `apply`.
     says(&bench.run(0, &keep).await?, "1 change applied")?;
     let again = cli
         .json(&["apply", &site, "--prune", "--on-drift", "keep"])
@@ -132,7 +132,7 @@ async fn records_need_the_permission_to_change_their_definitions() -> Result<()>
         &guarded.ends(&writer, 1, &stop).await?,
         "template a was changed",
     )?;
-    // Once the edit has been applied from a directory, later changes are ordinary.
+    // Once a directory with the same edit has been applied, the edit no longer counts as drift.
     says(&guarded.ends(&writer, 0, &adopt).await?, "no changes")?;
     says(
         &guarded.ends(&writer, 0, &stop).await?,

@@ -1,4 +1,4 @@
-//! Limits that fill up, and a catalog with many suppressions and erasures.
+//! Capacity limits, and a catalog with many suppressions and erasures.
 
 use anyhow::{Context, Result, ensure};
 use sojourn_chaos_tests::process::{Server, Setup};
@@ -201,7 +201,7 @@ async fn a_large_catalog_takes_opt_outs_and_erasures_and_is_restored() -> Result
     let mut server = Server::start(Setup::default()).await?;
     report(&server, "empty").await?;
     server.stop().await?;
-    // The stores are closed only when the tasks of their runtime are gone.
+    // Use a separate runtime, because the stores close only once all its tasks have been dropped.
     let dir = server.data();
     let filling = move || tokio::runtime::Runtime::new()?.block_on(fill(dir));
     tokio::task::spawn_blocking(filling).await??;

@@ -1,4 +1,4 @@
-//! `sojourn demo` loads a sample company through the engine, keeps it alive, and leaves other people's data alone.
+//! `sojourn demo` loads a sample company through the engine, keeps generating activity, and never changes a user's own data.
 
 use crate::support::says;
 use anyhow::{Result, ensure};
@@ -48,7 +48,7 @@ fn command(verb: &str, folder: &Path) -> Result<Command> {
     Ok(command)
 }
 
-/// Starts a server and waits for its next steps.
+/// Starts a server, and waits until it has printed its getting-started instructions.
 async fn start(command: &mut Command, folder: &Path) -> Result<(Running, Client)> {
     let path = folder.join("log");
     let file = std::fs::File::create(&path)?;

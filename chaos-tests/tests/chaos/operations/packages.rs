@@ -161,7 +161,7 @@ async fn the_image_has_everything_that_a_node_needs() -> Result<()> {
     let root = tempfile::tempdir()?;
     let script = text(&binary::workspace().join("packaging/image/root.sh"));
     let (binary, directory) = (text(binary::sojourn()?), text(root.path()));
-    // Without real ownership, the files belong to this user, who becomes user 10001 in the namespace.
+    // Without `chown`, the files belong to the current user, who is mapped to user 10001 in the namespace.
     let mut assemble = command("fakeroot", &[&script, &binary, &directory]);
     assemble.env("FAKEROOTDONTTRYCHOWN", "1");
     exits(0, assemble).await?;

@@ -114,7 +114,7 @@ async fn moves_wait_through_restarts_and_continue_in_order_the_next_day() -> Res
     let why = "execution why --journey order --customer id=bob".split(' ');
     let why = cli.json(&why.collect::<Vec<_>>()).await?;
     says(&why["quota"].to_string(), "5 moves per day")?;
-    // Customers still enter. Cy pays in time, and Di pays after her timer is due.
+    // The quota on moves does not block entries. Cy pays before his timer is due, and Di pays after hers.
     for who in ["cy", "di"] {
         ensure!(!is_held(&step(&client, "placed", who).await?));
     }
@@ -178,13 +178,13 @@ async fn usage_is_shared_by_nodes_and_a_higher_quota_releases_the_backlog() -> R
     cluster.verify().await.map(drop)
 }
 
-/// Sends an opt-out, which no quota may turn away.
+/// Sends an opt-out, which must be accepted regardless of quotas.
 async fn opt_out(client: &Client, who: &str) -> Result<Receipt> {
     let signal = Signal::new("email.unsubscribed").source("shop");
     send(client, signal.customer("id", who)).await
 }
 
-/// Sends a signal that the quota must turn away, and returns the reason.
+/// Sends a signal that the quota must reject, and returns the error.
 async fn turned_away(client: &Client, signal: Signal) -> Result<String> {
     let impatient = client.with_deadline(Duration::from_secs(2));
     match impatient.send(signal).await {
@@ -204,7 +204,7 @@ async fn a_signal_that_cannot_be_queued_stays_with_its_sender() -> Result<()> {
     for name in STEPS {
         step(&client, name, "ada").await?;
     }
-    // Her first order ends with the signals that wait, so its queue cannot keep her second order.
+    // Ada's queued signals will end her first execution. Her second order would be lost in that queue, so it must be rejected.
     let second = order("placed", "ada").id("second");
     says(
         &turned_away(&client, second.clone()).await?,
@@ -218,7 +218,7 @@ async fn a_signal_that_cannot_be_queued_stays_with_its_sender() -> Result<()> {
         &turned_away(&client, large("shipped")?).await?,
         "overloaded: quota",
     )?;
-    // This one would fit, but must not overtake the last.
+    // This small signal would fit in the queue, but must not overtake the one that was just rejected.
     says(
         &turned_away(&client, order("delivered", "bob")).await?,
         "overloaded: quota",
@@ -305,7 +305,7 @@ async fn senders_over_the_signal_rate_are_told_to_retry() -> Result<()> {
     try_join_all(sent).await?;
     until_stages(&client, "ada", &STEPS).await?;
 
-    // A batch is admitted whole, and uses up the next 100 seconds.
+    // A batch is accepted as a whole, and uses up the rate limit for the next 100 seconds.
     let events = (0..200).map(|n| {
         json!({
             "specversion": "1.0", "id": n.to_string(), "source": "shop", "type": "page.viewed", "customer": "id=bob",

@@ -1,4 +1,4 @@
-//! Stopping as asked: what is in flight is answered, the next start is quick, and no second server starts meanwhile.
+//! Graceful shutdown: requests in flight are answered and the next start is fast. A data directory admits only one server.
 
 use crate::support::{customer, publish, signal};
 use anyhow::{Context, Result, ensure};
@@ -26,7 +26,7 @@ async fn sigterm_answers_what_is_in_flight_and_the_next_start_is_quick() -> Resu
         let who = customer(&format!("c{n}"));
         pending.push((n, client.enqueue(signal("s.start", &who, "start")).await?));
     }
-    // some are decided, others are not
+    // Stop the server when only some of the signals have been processed.
     sojourn_chaos_tests::wait::until("a first receipt", Duration::from_secs(20), async || {
         Ok((server.receipts().await? > 0).then_some(()))
     })
@@ -41,7 +41,7 @@ async fn sigterm_answers_what_is_in_flight_and_the_next_start_is_quick() -> Resu
     ensure!(begun.elapsed() < STOP, "it took {:?}", begun.elapsed());
     let took = server.again().await?;
     ensure!(took < Duration::from_secs(20), "the start took {took:?}");
-    // what was not answered before is answered by the next process, once each
+    // The restarted server processes the remaining signals, each exactly once.
     let mut receipts = Vec::new();
     for (n, answer) in pending {
         match answer.await? {
@@ -56,7 +56,7 @@ async fn sigterm_answers_what_is_in_flight_and_the_next_start_is_quick() -> Resu
         "{:?}",
         now.report
     );
-    // and again, without anything to replay
+    // Restart again, this time with no log entries to replay.
     server.stop().await?;
     server.again().await?;
     ensure!(figures(&client, "short").await? == now);
@@ -80,7 +80,7 @@ async fn a_second_server_on_the_same_folder_is_refused() -> Result<()> {
         error.contains("another process has it open") && error.contains("--data"),
         "{error}"
     );
-    // and the first has noticed nothing
+    // The first server is unaffected.
     ensure!(client.journeys().await?.len() == 1);
     Ok(())
 }
@@ -88,10 +88,10 @@ async fn a_second_server_on_the_same_folder_is_refused() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_still_starts_is_alive_and_stops_when_asked() -> Result<()> {
     let mut addresses = Addresses::free();
-    // it says where it listens only once it serves
+    // Choose the port in advance, because the server prints its addresses only after it has started.
     addresses.http = std::net::TcpListener::bind(addresses.http)?.local_addr()?;
     let setup = Setup {
-        // a cluster that is not there: it goes on asking
+        // Nothing listens at this seed address, so the node keeps trying to join.
         join: vec![format!("{}:9", addresses.peer.ip())],
         addresses: Some(addresses),
         ..Setup::default()

@@ -16,7 +16,8 @@ use sojourn_client::{Client, Outcome, Read, Signal};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// Words that occur only in Ada's data. No four letters repeat, so that LZ4 stores each literally.
+/// Markers that occur only in Ada's data. No four-character sequence repeats, so LZ4 stores them literally and a byte search
+/// finds them.
 pub const WORDS: [&str; 7] = [
     "qzk7w3vxj9",
     "mh4yp8drf2",
@@ -47,7 +48,7 @@ stages:
   - { stage: gone, end: left }
 "#;
 
-/// The commands that could show something of a customer without being asked for them.
+/// The commands that could reveal a customer's data without naming that customer.
 const LISTS: [&[&str]; 10] = [
     &["customer", "list", "--limit", "0"],
     &["execution", "list"],
@@ -68,8 +69,8 @@ pub async fn open_shop(client: &Client, cli: &Cli, crm: &Hook) -> Result<()> {
     publish(client, SHOP).await
 }
 
-/// Gives Ada three identifiers, an ended and an active execution, a task, a pending webhook, an unmatched signal, a
-/// suppressed address and another customer's conflict. Returns two of her signals, one with a time.
+/// Gives Ada three identifiers, an ended and an active execution, a task, a pending webhook, an unmatched signal, a suppressed
+/// address and an identity conflict with Bob. Returns two of her signals, one of which has an event time.
 pub async fn meet_ada(client: &Client, cli: &Cli) -> Result<[Signal; 2]> {
     let data = json!({ "page": WORDS[3] });
     send(client, signal("shop.opened", "1", ADA_VISITOR).data(&data)?).await?;
@@ -102,7 +103,7 @@ pub async fn meet_ada(client: &Client, cli: &Cli) -> Result<[Signal; 2]> {
     Ok([timed, untimed])
 }
 
-/// The lists that show one of Ada's words.
+/// The commands in [`LISTS`] whose output contains any of Ada's data.
 async fn lists_with_ada(cli: &Cli) -> Result<Vec<String>> {
     let mut found = Vec::new();
     for list in LISTS {
@@ -177,7 +178,7 @@ pub fn is_complete(receipt: &Value) -> bool {
     receipt["state"] == "complete"
 }
 
-/// Checks that no file of a stopped node holds Ada.
+/// Checks that no file of a stopped node contains Ada's data.
 pub fn disk_is_clean(server: &Server, chunks: &[Vec<u8>]) -> Result<()> {
     let found = search(&server.data(), &WORDS, chunks)?;
     ensure!(
@@ -189,7 +190,7 @@ pub fn disk_is_clean(server: &Server, chunks: &[Vec<u8>]) -> Result<()> {
     Ok(())
 }
 
-/// Opens the shop for one customer after another until told to stop, and returns how many there were.
+/// Sends `shop.opened` for one new customer after another until `stop` is set, and returns their number.
 async fn crowd(client: &Client, stop: &AtomicBool) -> Result<usize> {
     let mut count = 0;
     while !stop.load(Ordering::Relaxed) {
@@ -232,7 +233,7 @@ async fn under_load_with_a_node_away_no_file_or_restore_keeps_the_customer() -> 
         .to_string();
     cli.ends(0, &["backup", "now", "--to", &place]).await?;
 
-    // A node that owns none of her records has her example values only once it has asked the others.
+    // Make the third node fetch Ada's example values from its peers' signal catalogues, in case it owns none of her records.
     let third = cluster.node(2).commands();
     until("its signal catalogue shows her", WHOLE, async || {
         let types = third.ends(0, &["signal", "types", "--json"]).await?;

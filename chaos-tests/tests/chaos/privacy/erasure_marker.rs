@@ -76,7 +76,7 @@ const FILES: [(&str, &str); 5] = [
     ),
 ];
 
-/// The commands before the customer reads their email.
+/// The commands to run before the customer reads their email.
 const FIRST_STEPS: &str = r#"identity put crm email visitor
 path publish DIR/paths.yaml
 dashboard put DIR/dashboard.yaml
@@ -102,7 +102,7 @@ signal send sale.counted --customer crm=MARK --data {"deal":"MARK"}
 signal send sale.refused --customer crm=MARK --data {"deal":"MARK","email":"refused.MARK@example.org"}
 customer export crm=MARK"#;
 
-/// The reads that need arguments or streams. All others are found in the OpenAPI document.
+/// The read commands that need arguments or use streams. The test discovers all other reads from the OpenAPI document.
 const COMMANDS: &str = "hook show form
 signal unmatched --journey sale
 path customers --variable deal=signal.data.deal
@@ -208,7 +208,7 @@ async fn until_shown(shop: &Shop, command: &str, text: &str) -> Result<()> {
     .await
 }
 
-/// Disables an endpoint as the previous release did, with the response in the reason.
+/// Disables an endpoint as the previous release did, quoting the receiver's response in the reason.
 async fn disable_with_quote(server: &Server, name: &str) -> Result<()> {
     let list: Value = post(server, "/api/v1/journeys/list-endpoints", &json!({}))
         .await?

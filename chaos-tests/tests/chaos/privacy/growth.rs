@@ -60,7 +60,7 @@ async fn fill(
     stream::iter(each).buffer_unordered(32).try_collect().await
 }
 
-/// The table files in a directory. Journals and the log have a fixed size.
+/// The table files under a directory. Journals and the Raft log are left out, because their size is fixed.
 fn tables(path: &Path) -> Vec<PathBuf> {
     match std::fs::read_dir(path) {
         Ok(entries) => entries
@@ -93,7 +93,7 @@ fn counter(server: &Server, file: &str, name: &str) -> Result<u64> {
     Ok(value.context("the counter")?.parse()?)
 }
 
-/// The MB that the server has written in total, and in the thread that makes the store's routine compactions.
+/// The megabytes that the server has written: in total, and by the store's background compaction thread.
 fn written_so_far(server: &Server) -> Result<[u64; 2]> {
     let mut routine = 0;
     for thread in std::fs::read_dir(format!(
@@ -132,12 +132,12 @@ async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()
             send(&client, signal(kind, &customer(who), kind)).await?;
         }
     }
-    // LZ4 stores the first occurrence of any text as it is.
+    // A plain byte search works, because LZ4 stores the first occurrence of any text literally.
     let is_on_disk = |word: &str| {
         let mut files = tables(&server.data()).into_iter().flat_map(std::fs::read);
         files.any(|bytes| String::from_utf8_lossy(&bytes).contains(word))
     };
-    // This purge moves the others' rows into tables.
+    // Erase another customer first, because the purge flushes the remaining rows to table files.
     until_receipt(&cli, &erase(&cli, "id=first").await?, is_complete).await?;
     ensure!(is_on_disk(person));
     until_receipt(
@@ -150,7 +150,7 @@ async fn a_purge_finds_a_customer_and_a_workspace_in_older_tables() -> Result<()
     cli.ends(0, &words("workspace delete shop --erase-now --yes"))
         .await?;
     until("the workspace has left the files", WHOLE, async || {
-        // Nodes wait for further erasures before they purge.
+        // Nodes delay a purge in order to batch erasures, so skip ahead.
         server.faults()?.skip(Duration::from_hours(2))?;
         Ok((!is_on_disk(shopper)).then_some(()))
     })
@@ -181,7 +181,7 @@ async fn one_erasure_rewrites_a_bounded_part_of_the_history() -> Result<()> {
             table_bytes(&server.data()) / MB
         );
     }
-    // A journal, a table in each of three levels, and one to spare.
+    // Allow five files of about 70 MB: a journal, one table in each of three levels, and one as a margin.
     ensure!(written < 5 * 70, "{written} MB");
     Ok(())
 }
@@ -227,7 +227,7 @@ async fn disk_and_memory_level_off_under_a_retention_period() -> Result<()> {
     for (column, name) in ["disk", "memory"].into_iter().enumerate() {
         let all = means.map(|mean| mean[column] / MB);
         eprintln!("{name} by period, in MB: {all:?}");
-        // Steady growth would more than double it.
+        // Linear growth would make `late` more than twice `early`.
         let [early, late] = [&all[2..5], &all[7..]].map(|periods| periods.iter().sum::<u64>());
         ensure!(late <= early * 3 / 2, "{name} keeps growing: {all:?}");
     }

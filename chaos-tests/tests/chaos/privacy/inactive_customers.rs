@@ -15,9 +15,9 @@ use sojourn_client::{Client, Read};
 use std::ops::Range;
 
 const HOUR: i64 = 3_600_000_000;
-/// More than fit into one batch.
+/// More inactive customers than retention erases in one batch.
 const DORMANT: usize = 290;
-/// Too many to be outside the first batch.
+/// The customers who become active again. There are enough that some must be in the first batch.
 const RETURNING: Range<usize> = 100..143;
 
 const SHOP: &str = "
@@ -72,7 +72,7 @@ async fn only_the_inactive_are_gone(client: &Client) -> Result<()> {
     Ok(())
 }
 
-/// Waits for a run that started after `previous`.
+/// Waits for a retention run that started after `previous`.
 async fn next_run(cli: &Cli, previous: &Value) -> Result<Value> {
     until("the retention period is applied", WHOLE, async || {
         let run = cli.json(&["customer", "retention", "show"]).await?["last_run"].take();
@@ -81,7 +81,8 @@ async fn next_run(cli: &Cli, previous: &Value) -> Result<Value> {
     .await
 }
 
-/// Shortens the period, and lets customers return after they have been chosen. A backup's pause holds the erasure back.
+/// Shortens the retention period, and makes customers active again after they have been selected for erasure. Pausing the shards
+/// as if for a backup delays the erasure until then.
 async fn shorten_while_customers_return(client: &Client) -> Result<()> {
     let code = client.preview_retention(2).await?.confirmation;
     let shards = 0..client.cluster_status().await?.shards.len() as u32;
@@ -96,7 +97,7 @@ async fn shorten_while_customers_return(client: &Client) -> Result<()> {
     let returns =
         RETURNING.map(|n| send(client, signal("shop.seen", "back", &format!("crm=c{n}"))));
     futures::future::try_join_all(returns).await?;
-    // Marking a shard ends its pause.
+    // Taking a shard's backup mark ends its pause.
     for shard in shards {
         let mark = MarkBackupRequest {
             shard: Some(shard),
@@ -243,7 +244,8 @@ async fn a_retention_period_erases_only_inactive_customers() -> Result<()> {
         "{rows}"
     );
 
-    // The opt-out outlives its customer. A later one covers its own customer's address, and no other in the batch.
+    // An opt-out survives its customer's erasure. One that arrives afterwards suppresses only that customer's address, not others
+    // from the same batch.
     send(
         &client,
         signal("shop.seen", "bye", "crm=c7").attributes(&json!({ "unsubscribed": true }))?,
@@ -284,7 +286,7 @@ async fn a_retention_period_erases_only_inactive_customers() -> Result<()> {
     let code = copy_client.preview_retention(3).await?.confirmation;
     ensure!(!copy_client.set_retention(3, &code, "test").await?.paused);
 
-    // A delayed signal brings its customer back, unless it is from before the cutoff.
+    // A delayed signal recreates an erased customer, unless its event time is before the retention cutoff.
     let cutoff = receipts.first().and_then(|receipt| receipt.inactive_before);
     let cutoff = cutoff.context("a cutoff")?;
     let order = |id, at| {

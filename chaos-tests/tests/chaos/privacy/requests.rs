@@ -35,7 +35,8 @@ async fn an_export_has_everything_of_all_identifiers_and_nothing_of_others() -> 
     let (client, cli) = (server.client()?, server.commands());
     open_shop(&client, &cli, &crm).await?;
     meet_ada(&client, &cli).await?;
-    // These fill more than one page, and the number does not survive a parser.
+    // These signals fill several pages of the export. Parsing would change `1.2500e0`, so it shows whether the data is exported
+    // verbatim.
     let large = format!(
         "{{\"n\": 1.2500e0,\n\"text\": \"{}\"}}",
         "x".repeat(200_000)
@@ -164,7 +165,7 @@ async fn an_evicted_customer_is_erased_and_an_unreachable_backup_learns_of_it_la
     );
     let name = place.display().to_string();
     let older = cli.json(&["backup", "now", "--to", &name]).await?;
-    // A write in progress would create the directory again.
+    // Wait for the consent log, because a write in progress would recreate the directory after the rename.
     logged(&server).await?;
     std::fs::rename(&place, &unmounted)?;
 

@@ -1,4 +1,4 @@
-//! History expires on every replica and in restores, and what journeys depend on stays.
+//! Expired history is deleted from every replica and from restores, while the state that journeys need is kept.
 
 use crate::support::{customer, execution, publish, send, signal};
 use anyhow::{Result, ensure};
@@ -22,7 +22,7 @@ stages:
   - { stage: gone, end: left }
 "#;
 
-/// Only the execution that is active is left.
+/// Whether Ann's ended execution has expired, leaving only Bo's active one.
 async fn has_expired(client: &Client) -> Result<bool> {
     let listed: Vec<_> = client.list(Filter::default()).try_collect().await?;
     ensure!(records(client, &customer("bo")).await?.len() == 1);
@@ -83,7 +83,8 @@ async fn ended_executions_go_everywhere_and_their_customer_comes_back_as_known()
     cluster.again(2).await?;
     cluster.verify().await?;
 
-    // the first backup has her beginning, the second that it has expired, and neither her end
+    // The first backup has the start of Ann's execution, and this incremental one has its expiry. Neither has the event that
+    // ended it.
     let backup = cluster
         .commands()
         .json(&["backup", "now", "--to", &place])

@@ -69,7 +69,7 @@ impl Shop {
     }
 }
 
-/// An event as text, so that its numbers are not rounded on the way. `rest` holds further members.
+/// Builds an event as text, so that its numbers are not rounded. `rest` has additional JSON fields.
 fn event(id: &str, subject: &str, rest: &str) -> String {
     format!(
         r#"{{"specversion":"1.0","id":"{id}","source":"shop","type":"shop.seen","subject":"{subject}",{rest}}}"#

@@ -31,7 +31,7 @@ async fn seconds_and_milliseconds_are_recognised_on_every_route() -> Result<()> 
     let cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     publish(&client, ORDER).await?;
-    // One node receives these, and forwards most of them.
+    // Send to a single node, which has to forward most signals to their owners.
     let mut grpc = SignalsClient::connect(cluster.node(0).url()).await?;
     let time = (now() / 1_000_000 - 3_600) * 1_000_000;
     for (unit, micros) in [("seconds", 1_000_000), ("milliseconds", 1_000)] {

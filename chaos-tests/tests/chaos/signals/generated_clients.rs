@@ -13,7 +13,7 @@ use tonic::{Code, Request};
 
 const COUNTER: &str = include_str!("../../../../client/tests/sdk/counter.yaml");
 
-/// Compresses its requests, and leaves the choice of workspace to its token.
+/// A generated gRPC client that compresses its requests and relies on its token to select the workspace.
 struct Shop {
     guarded: Guarded,
     token: String,

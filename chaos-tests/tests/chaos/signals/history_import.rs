@@ -205,7 +205,7 @@ async fn unfinished_and_held_history_survives_a_kill() -> Result<()> {
     .await?;
     server.crash().await?;
 
-    // Once this message is out, the scheduler has been at work.
+    // Once this live email has arrived, the scheduler has run, and would have sent any emails that the import wrongly caused.
     send(&client, signal("shop.paid", &customer("returned"), "today")).await?;
     expect_mail(&relay, &["returned Thanks"]).await?;
     let returned = execution(&client, &customer("returned"), "trial").await?;

@@ -1,4 +1,4 @@
-//! Imported history leaves later executions alone, unless the import wakes them.
+//! Imported history does not affect running executions, unless the import is asked to wake them.
 
 use crate::support::mailing::Shop;
 use crate::support::{customer, execution, publish, says};

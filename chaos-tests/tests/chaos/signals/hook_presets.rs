@@ -1,4 +1,4 @@
-//! The incoming halves of the presets, with signatures that the vendors' own libraries made or accepted.
+//! The presets' hooks, tested with signatures that the vendors' own libraries created or accepted.
 
 use crate::support::says;
 use crate::support::senders::{

@@ -1,4 +1,4 @@
-//! Events that reach their customer through a record, and the replay of dropped events.
+//! Hook events that identify their customer only through a vendor's record, such as an order, and the replay of dropped events.
 
 use crate::consent::restores::{backup, restore};
 use crate::support::senders::{post, put_hook, received};
@@ -28,7 +28,7 @@ about:
   - { record: deal, id: item.deal, copy_as: '"shop.their_deal"' }
 "#;
 
-/// Its stage says how many events have followed the order.
+/// A journey whose stage counts the events that have followed the order.
 const JOURNEY: &str = "
 journey: order
 entry: [{ on: [shop.order] }]
@@ -47,7 +47,7 @@ async fn put_document(server: &Server, name: &str, text: &str, flags: &str) -> R
     put_hook(&server.commands(), words.trim()).await
 }
 
-/// The same hook on another server.
+/// Rewrites a hook's URL to point at another server.
 fn at(server: &Server, url: &str) -> Result<String> {
     let (_, token) = url.rsplit_once('/').context("no token")?;
     Ok(format!("http://{}/hooks/{token}", server.http_address()))
@@ -91,7 +91,8 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     };
     let refund = |id: u32, order: Value, seconds: i64| json!({ "type": "refund", "id": id, "order": order, "at": start + seconds });
 
-    // The refund comes first, twice, and outlives every node. Another application's order 17 is a different record.
+    // The refund arrives twice before its order, and must survive a restart of every node. Order 17 from another hook must not
+    // match it.
     let early = refund(1, json!("17"), 10);
     expect(&shop, json!([early, early]), json!({ "waiting": 2 })).await?;
     expect(&other, order(1, "cy", 17, 0), json!({ "accepted": 1 })).await?;
@@ -111,7 +112,7 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     keeps(&cli, "shop", 0, 0).await?;
     reaches(&client, "ann", "one").await?;
 
-    // After a reassignment, new events go to the new customer, and a repeated one is still a duplicate.
+    // After the order is reassigned to Bob, new events go to him, but a resent earlier event is still a duplicate.
     let reassigned = json!([refund(3, json!(17), 30), order(4, "bob", 17, 20)]);
     expect(&urls[2], reassigned, json!({ "accepted": 2 })).await?;
     for url in &urls {
@@ -119,7 +120,7 @@ async fn an_event_about_a_record_reaches_its_customer_once_through_any_node() ->
     }
     reaches(&client, "bob", "one").await?;
 
-    // A deal stays a customer of its own, and each of its current contacts gets a copy.
+    // A deal remains a separate customer, and each of its current contacts gets a copy of its events.
     let contact = |id: u32, name: &str, left: bool, seconds: i64| {
         let email = format!("{name}@example.org");
         json!({ "type": "contact", "id": id, "email": email, "joined": 5, "left": left, "at": start + seconds })
@@ -210,7 +211,7 @@ async fn records_follow_a_merge_and_vanish_with_an_erasure_even_from_a_backup() 
         reaches(&client, "bob", "two").await?;
     }
 
-    // Only the hook knows this person, but they can still be erased.
+    // This person exists only in the hook's stored records, but can still be erased.
     let cart = json!({ "type": "cart", "id": 11, "email": "di@example.org", "placed": 3 });
     expect(&shop, cart, json!({ "unused": 1 })).await?;
     let erase = "customer erase email=di@example.org --reason asked --yes";
@@ -252,7 +253,8 @@ async fn dropped_events_are_replayed_once_with_their_original_time() -> Result<(
         "0 delivered, 0 skipped, 3 still failing",
     )?;
 
-    // The type changes too, so only the kept positions stop Ann's event from being sent again.
+    // The fix also changes the signal type, so deduplication would not catch Ann's event. The replay must resend only the items
+    // that failed.
     let fixed = document(
         "[body.events, body.items]",
         "[item.email, item.mail]",

@@ -1,4 +1,4 @@
-//! Signals over HTTP: CloudEvents in their three forms, and whatever other applications send to their hooks.
+//! Signals over HTTP: CloudEvents in binary, structured and batch mode, and arbitrary payloads sent to hooks.
 
 use crate::support::{customer, json as printed, publish, until_execution};
 use anyhow::{Context, Result, ensure};
@@ -185,7 +185,7 @@ async fn events_come_in_three_forms_at_any_node_and_count_once() -> Result<()> {
     })
     .await?;
 
-    // a hook that was made at one node is there at all, and each shows what the others got
+    // A hook created on one node works on all of them, and lists the deliveries that any node received.
     let hook = Hook {
         name: "any".into(),
         r#type: "shop.seen".into(),

@@ -1,9 +1,9 @@
-//! What may be wrong with a signal, one thing at a time.
+//! Invalid signals, each with a single defect.
 
 use bytes::Bytes;
 use sojourn_client::wire as v1;
 
-/// A signal that would move `good`, were it not for what is done to it.
+/// A valid signal that moves the customer `good`. Each test case corrupts it in one way.
 pub fn honest() -> v1::Signal {
     v1::Signal {
         id: "hostile".into(),
@@ -14,7 +14,6 @@ pub fn honest() -> v1::Signal {
     }
 }
 
-/// An identifier as it goes over the wire.
 pub fn identifier(name: &str, value: &str) -> v1::Identifier {
     v1::Identifier {
         name: name.into(),
@@ -22,7 +21,7 @@ pub fn identifier(name: &str, value: &str) -> v1::Identifier {
     }
 }
 
-/// What is wrong with a signal: made of an honest one; the field that must be named, and a part of the error.
+/// A case's name, a function that corrupts a valid signal, the field that the error must name, and a part of its message.
 pub type Case = (
     &'static str,
     Box<dyn Fn(&mut v1::Signal)>,
@@ -46,7 +45,6 @@ fn kind(kind: &'static str, says: &'static str) -> Case {
     (kind, Box::new(change), "signal.type", says)
 }
 
-/// All of them.
 pub fn cases() -> Vec<Case> {
     let mut cases: Vec<Case> = vec![
         (

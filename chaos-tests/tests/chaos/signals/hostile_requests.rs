@@ -1,4 +1,4 @@
-//! Requests that mean harm beside signals: references, page tokens, commands.
+//! Invalid requests other than signals: execution references, page tokens and commands.
 
 use crate::signals::hostile_cases::identifier;
 use crate::signals::hostile_signals::{begun, violation};
@@ -117,7 +117,7 @@ async fn references_tokens_and_commands_are_checked_like_signals() -> Result<()>
             .context("an id that is none")?;
         violation(&status, "execution")?;
     }
-    // an id of the right form, but of no execution
+    // This ID is well formed, but no execution has it.
     let unknown = sojourn_client::ExecutionRef::Id(format!("{:016x}-{:016x}-1", 1, 2));
     let error = client
         .get(&unknown, Read::default())

@@ -1,4 +1,4 @@
-//! Signals that mean harm: each gets an answer that names the field, nothing is half done, and the server stays up.
+//! Invalid and malicious signals. Each gets an error that names the field, changes nothing and leaves the server healthy.
 
 use crate::signals::hostile_cases::{cases, honest};
 use crate::support::{customer, execution, healthy, publish, send, signal};
@@ -26,7 +26,7 @@ stages:
     transitions: [{ to: one, on: h.back }]
 "#;
 
-/// A server with one customer in `one`, and two ways to talk to it.
+/// Starts a server with one customer in the stage `one`. Also returns an SDK client and a raw channel.
 pub async fn begun() -> Result<(Server, Client, Channel)> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
@@ -36,7 +36,7 @@ pub async fn begun() -> Result<(Server, Client, Channel)> {
     Ok((server, client, channel))
 }
 
-/// The violation of a field that a status carries.
+/// Checks that a status is `INVALID_ARGUMENT`, and returns its description of the problem with `field`.
 pub fn violation(status: &tonic::Status, field: &str) -> Result<String> {
     ensure!(
         status.code() == tonic::Code::InvalidArgument,
@@ -90,7 +90,7 @@ async fn each_wrong_field_is_named_and_nothing_has_changed() -> Result<()> {
     };
     let elsewhere = signals.send(elsewhere).await;
     violation(&elsewhere.err().context("no workspace")?, "workspace")?;
-    // several at once are all named
+    // If several fields are invalid, the error names them all.
     let mut both = honest();
     both.id.clear();
     both.data = "[".into();
@@ -109,7 +109,7 @@ async fn each_wrong_field_is_named_and_nothing_has_changed() -> Result<()> {
         figures(&client, "steps").await? == before,
         "something was half done"
     );
-    // the id that all of them bore was never taken
+    // The rejected signals did not use up their ID.
     let receipt = send(&client, signal("h.up", &customer("good"), "hostile")).await?;
     ensure!(
         !receipt.duplicate && receipt.word() == "moved",
@@ -122,7 +122,7 @@ async fn each_wrong_field_is_named_and_nothing_has_changed() -> Result<()> {
     Ok(())
 }
 
-/// One field of protobuf that holds bytes.
+/// Encodes a length-delimited protobuf field.
 fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
     let mut out = vec![number << 3 | 2];
     let mut length = bytes.len();
@@ -135,7 +135,7 @@ fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
     out
 }
 
-/// A signal whose identifier is no text.
+/// An encoded signal whose identifier is not valid UTF-8.
 fn broken_signal() -> Vec<u8> {
     let identifier = [field(1, b"id"), field(2, b"go\xffod")].concat();
     [
@@ -165,7 +165,7 @@ async fn bytes_that_are_no_message_are_answered_with_their_field() -> Result<()>
         ),
         ("a number where a message belongs", vec![0x10, 0x01]),
         ("a varint without end", vec![0x80; 32]),
-        // a group in a group in a group …
+        // Each byte opens another nested protobuf group.
         ("groups without end", vec![0x1b; 5_000]),
     ] {
         let status = raw::unary(channel.clone(), send, bytes.into()).await;
@@ -175,7 +175,7 @@ async fn bytes_that_are_no_message_are_answered_with_their_field() -> Result<()>
             "{name}: {status:?}"
         );
     }
-    // beyond what is decoded at all: still an answer
+    // A message over the size limit must still get a proper error.
     let huge = Bytes::from(vec![0u8; 17 << 20]);
     let status = raw::unary(channel.clone(), send, huge).await;
     let status = status.err().context("17 MiB were taken")?;
@@ -200,7 +200,7 @@ async fn a_stream_answers_bad_ones_by_their_own_ack_and_goes_on() -> Result<()> 
     let cases = cases();
     let mut messages: Vec<Bytes> = Vec::new();
     for n in 0..cases.len() as u64 {
-        // a good one before each bad one, there and back
+        // Precede each invalid signal with a valid one, which moves the customer back and forth.
         let mut good = honest();
         good.id = format!("good{n}");
         good.r#type = if n % 2 == 0 { "h.up" } else { "h.back" }.into();
@@ -216,7 +216,7 @@ async fn a_stream_answers_bad_ones_by_their_own_ack_and_goes_on() -> Result<()> 
         }
     }
     let last = messages.len() as u64;
-    // and one whose bytes are no signal, its number readable
+    // Add a request that has a valid number but a signal that cannot be decoded.
     let mut number = vec![0x08];
     prost::encoding::encode_varint(last, &mut number);
     messages.push([number, field(3, &broken_signal())].concat().into());
@@ -341,7 +341,7 @@ async fn a_batch_has_limits_and_an_answer_for_each() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_person_written_in_several_ways_is_one_customer() -> Result<()> {
     let (mut server, client, _) = begun().await?;
-    // composed and decomposed, blanks around, right to left, a family of joined signs
+    // These cover composed and decomposed accents, surrounding whitespace, right-to-left text and joined emoji.
     for (n, (written, also)) in [
         ("Zo\u{eb}", "  Zoe\u{308}\u{2003}"),
         ("\u{1e69}", "s\u{307}\u{323}"),
@@ -382,7 +382,7 @@ async fn one_person_written_in_several_ways_is_one_customer() -> Result<()> {
     send(&client, signal("h.start", &ada, "mail")).await?;
     let again = Identifier::new("email", "ada@example.com");
     ensure!(execution(&client, &again, "steps").await?.stage == "one");
-    // of other names case counts
+    // Unlike email addresses, `id` values are case-sensitive.
     let upper = send(&client, signal("h.up", &customer("GOOD"), "case")).await?;
     ensure!(upper.no_match, "{upper:?}");
     healthy(&mut server).await
@@ -416,11 +416,11 @@ async fn odd_data_that_is_valid_is_kept_as_it_is() -> Result<()> {
     );
     let again = send(&client, up).await?;
     ensure!(again.duplicate && !again.content_differs);
-    // the same id with other content is the first one, and says so
+    // Reusing the ID with different content returns the original receipt, with a warning.
     let other = send(&client, signal("h.up", &good, "odd").data_bytes("{}")).await?;
     ensure!(other.duplicate && other.content_differs, "{other:?}");
     ensure!(again.notes.is_empty() && other.notes.concat().contains("different content"));
-    // a time that lies ahead is taken as now, and noted
+    // A future event time is replaced with the current time, and the receipt says so.
     let ahead = jiff::Timestamp::from_microsecond(crate::support::now() + 86_400_000_000)?;
     let receipt = send(&client, signal("h.back", &good, "ahead").time(ahead)).await?;
     ensure!(

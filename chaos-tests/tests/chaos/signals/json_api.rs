@@ -163,7 +163,7 @@ async fn the_document_gives_each_operations_permission_description_and_required_
 
 /// Checks that every operation is described, and that one without required fields accepts an empty request.
 async fn check_descriptions_and_required_fields(api: &Api, document: &Value) -> Result<()> {
-    // These need one of several fields, or some data to work on.
+    // These operations reject an empty request, because they need one of several optional fields or some existing data.
     const EXCEPTIONS: &[&str] = &[
         "customers/list-messages",
         "dashboards/run",
@@ -230,7 +230,7 @@ async fn the_examples_of_the_api_guide_work() -> Result<()> {
 
     let responses = run("sh", "bash", &["-e", "-o", "pipefail", "-c"]).await?;
     let why: Value = serde_json::from_str(responses.lines().nth(1).context("no response")?)?;
-    // The journey nudges a customer after two seconds.
+    // The journey moves to `nudged` after two seconds, so either stage is possible.
     let stage = why["execution"]["stage"].as_str().context("no stage")?;
     ensure!(["signed_up", "nudged"].contains(&stage), "{why}");
     assert_eq!(why["ways"][0]["waits_for"], json!(["web.email.confirmed"]));

@@ -1,5 +1,5 @@
-//! The loan story: figures that a plain table gives too. Most stories import a synthetic log, which is there everywhere; two
-//! take the bank's file, and say so where it is absent. The whole of it is imported by the trial program (`docs/develop/deep-testing.md`).
+//! Imports and simulates loan applications, and compares the results with an independent model. Most tests use a synthetic log.
+//! Two use a real bank's log, and are skipped if it is missing. `trial loan` imports all of it (`docs/develop/deep-testing.md`).
 
 use crate::support::{chance, json, skipped};
 use anyhow::{Result, ensure};
@@ -17,7 +17,7 @@ use sojourn_chaos_tests::scale::scaled;
 use std::path::Path;
 use std::process::Command;
 
-/// Why a story of the bank's file does not run.
+/// The reason given when a test that needs the bank's log is skipped.
 const NO_FILE: &str = "there is no ../shared/data/loan.csv.gz";
 
 async fn published(setup: Setup) -> Result<Server> {
@@ -38,14 +38,13 @@ async fn check_places(server: &Server, expected: &Expected) -> Result<()> {
     loan::check_places(&server.client()?, expected, 40).await
 }
 
-/// Imports a file into a new server and looks at all that comes of it.
+/// Imports a file into a new server, and checks the summary, reports, paths and timelines.
 async fn check_import(file: &Path, expected: &Expected) -> Result<()> {
     let server = published(Setup {
         shards: 32,
         ..Setup::default()
     })
     .await?;
-    // nothing is written beside the file
     let summary = import_whole(&server.commands(), file).await?;
     check_fates(&summary, "fates", expected)?;
     check_report(&report(&server).await?, expected)?;
@@ -54,7 +53,7 @@ async fn check_import(file: &Path, expected: &Expected) -> Result<()> {
     check_places(&server, expected).await
 }
 
-/// Simulates a file, in its own order or in that of time.
+/// Runs `sojourn simulate` in file order or time order, and checks its results.
 async fn check_simulation(file: &Path, file_order: bool, expected: &Expected) -> Result<()> {
     let mut command = Command::new(binary::sojourn()?);
     command
@@ -140,7 +139,7 @@ async fn the_same_file_again_is_all_duplicates_and_changes_nothing() -> Result<(
     check_fates(&summary, "fates", expected)?;
     let client = server.client()?;
     let before = figures(&client, "loan").await?;
-    // the dedup window outlives a crash
+    // Deduplication must survive a crash.
     server.crash().await?;
     let again = json(&output(import(&server, file, "30s")?).await?)?;
     check_again(&again, expected)?;
@@ -152,7 +151,7 @@ async fn the_same_file_again_is_all_duplicates_and_changes_nothing() -> Result<(
     check_report(&report(&server).await?, expected)
 }
 
-/// A row of the third that is imported after each start.
+/// Picks how many rows to import before the next kill: at most a third of the file.
 fn somewhere(chance: &mut impl RngExt, rows: &[Row]) -> u64 {
     chance.random_range(50..rows.len() as u64 / 3)
 }
@@ -171,7 +170,7 @@ async fn killed_twice_under_an_import_that_goes_on_the_figures_are_exact() -> Re
         server.crash().await?;
     }
     let summary = json(&importing.output().await?)?;
-    // what was acknowledged and not heard of is answered as a duplicate: its first answer counts
+    // A signal whose receipt was lost in a crash is resent as a duplicate, so compare the original outcomes.
     check_fates(&summary, "first_fates", expected)?;
     check_report(&report(&server).await?, expected)?;
     check_places(&server, expected).await
@@ -184,7 +183,7 @@ async fn killed_twice_and_resumed_by_hand_the_figures_are_exact() -> Result<()> 
     let part = Part::synthetic(600)?;
     let (rows, file, expected) = (&part.rows, &part.file, &part.expected);
     let mut server = published(Setup::default()).await?;
-    // both at once, as when the machine dies: where the import stood is some moments old
+    // Kill both the server and the import, as a power cut would. The import's saved position is then slightly out of date.
     let mut importing = Importing::start(import(&server, file, "30s")?)?;
     importing
         .reached(somewhere(&mut chance, rows), || server.receipts())
@@ -192,7 +191,7 @@ async fn killed_twice_and_resumed_by_hand_the_figures_are_exact() -> Result<()> 
     server.kill()?;
     drop(importing);
     server.again().await?;
-    // the server alone, until the import gives up
+    // Kill only the server, and wait for the import to give up.
     let mut importing = Importing::start(import(&server, file, "15s")?)?;
     importing
         .reached(somewhere(&mut chance, rows), || server.receipts())

@@ -1,4 +1,4 @@
-//! Order: what one customer's sender sends in order is decided in order, whatever the times say and others send.
+//! A customer's signals are processed in the order sent, regardless of their event times and of other senders.
 
 use crate::support::{customer, publish, send, signal};
 use anyhow::{Context, Result, ensure};
@@ -24,7 +24,7 @@ stages:
 "#;
 const MANY: usize = 2_000;
 
-/// The ids of the signals of a timeline, in its order.
+/// The IDs of a timeline's signals, in order.
 fn ids(entries: &[TimelineEntry]) -> Vec<String> {
     entries
         .iter()
@@ -43,7 +43,7 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
     publish(&client, JOURNEY).await?;
     let ann = customer("ann");
     send(&client, signal("o.start", &ann, "start")).await?;
-    // the wire itself, without an SDK that keeps the order: all are under way at once, all at the same time
+    // Use raw gRPC, so that the SDK cannot be what preserves the order. The signals are pipelined and share one event time.
     let time = Timestamp::now().as_microsecond();
     let requests = (0..MANY as u64).map(move |number| StreamRequest {
         number,
@@ -64,7 +64,7 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
         .into(),
     });
     let mut raw = SignalsClient::connect(server.url()).await?;
-    // the client's half stays open until all is answered, as one that goes on sending does
+    // Keep the request stream open until every signal is acknowledged, as a long-lived client would.
     let (sender, receiver) = tokio::sync::mpsc::channel(64);
     let sending = tokio::spawn(async move {
         for request in requests {
@@ -116,7 +116,7 @@ async fn two_thousand_signals_of_one_customer_on_one_raw_stream_keep_their_order
     applied_at_most_once(&client, &[ann]).await
 }
 
-/// Sends one customer's signals, all handed over at once, and gives their receipts.
+/// Pipelines one customer's signals, and returns their receipts.
 async fn terminal(client: Client, who: Identifier, many: usize) -> Result<Vec<Receipt>> {
     let time = Timestamp::now();
     let mut pending = vec![client.enqueue(signal("o.start", &who, "start")).await?];
@@ -145,11 +145,11 @@ async fn terminals_of_different_customers_do_not_disturb_one_another() -> Result
     let many = 150;
     let mut terminals = tokio::task::JoinSet::new();
     for n in 0..8 {
-        // Each terminal has its own connection, and its whole queue has to outlast the restart.
+        // Each sender has its own connection, and a deadline long enough for its whole queue to survive the restart.
         let client = server.client()?.with_deadline(DEADLINE_MAX);
         terminals.spawn(terminal(client, customer(&format!("c{n}")), many));
     }
-    // in the middle of it, the server dies: what is under way is sent again, in order
+    // Crash the server midway. The SDK must resend the signals in flight in their original order.
     sojourn_chaos_tests::wait::until(
         "300 receipts",
         std::time::Duration::from_secs(60),

@@ -1,4 +1,4 @@
-//! Requests past a limit are refused before they take the node's memory, and idle connections do not take its open files.
+//! Oversized requests are refused before they exhaust memory, and idle connections cannot exhaust file descriptors.
 
 use crate::support::{customer, says, send, signal};
 use anyhow::{Context, Result, ensure};
@@ -15,7 +15,7 @@ use tokio::net::TcpStream;
 use tonic::Code;
 use tonic::transport::Channel;
 
-/// The most memory that the server has had, in MiB.
+/// The server's peak resident memory, in MiB.
 #[cfg(target_os = "linux")]
 fn peak_memory(server: &Server) -> Result<u64> {
     let process = server.process().context("it runs")?;
@@ -182,7 +182,7 @@ async fn leaked_connections_do_not_lock_others_out() -> Result<()> {
 
     let mut leaked = Vec::new();
     for number in 0..300 {
-        // Half of them are kept alive after a request, and half never send anything.
+        // Half of the connections stay open after one request, and the other half never send anything.
         let mut stream = TcpStream::connect(http).await?;
         if number % 2 == 0 {
             stream
@@ -198,7 +198,7 @@ async fn leaked_connections_do_not_lock_others_out() -> Result<()> {
     says(&metrics, "\nsojourn_open_files_limit 256")?;
     says(&metrics, "\nsojourn_open_files ")?;
 
-    // The newest connections were not evicted, so only their silence can close them.
+    // The newest connections were not evicted to make room, so only the idle timeout can close them.
     for silent in leaked.iter().rev().take(2) {
         until(
             "a silent connection is closed",

@@ -148,7 +148,7 @@ async fn a_merge_keeps_opt_outs_and_respects_unlinks_and_erasures() -> Result<()
     let url = &install(shop, "hubspot").await?;
     let change = |id: u32, name: &str, value: &str| json!({ "subscriptionType": "contact.propertyChange", "objectId": id, "propertyName": name, "propertyValue": value });
     let merge = |old: u32, new: u32| json!({ "subscriptionType": "contact.merge", "occurredAt": 1_772_445_600, "objectId": new, "primaryObjectId": old, "newObjectId": new });
-    // The first two contacts are in a workspace that links nothing.
+    // The first two contacts are tested with identifier linking off, and the others with it on.
     for id in [10, 20, 30, 40] {
         if id == 30 {
             run(shop, "identity put hubspot_id zoho_crm_id email").await?;
@@ -267,7 +267,7 @@ async fn zoho_keeps_colleagues_apart_and_follows_an_address_through_deals_alone(
     ] });
     tell(shop, url, &story, ORDERS[0], 1).await?;
 
-    // An older lead at a contact's address may be a colleague too, whichever arrives first.
+    // An older lead with a contact's address may be a different person, so the two stay separate whichever arrives first.
     let story = json!({ "one": ["email=new%@example.org"], "events": [
         { "event": "contact.created", "id": "%3", "contact_id": "%3", "email": "new%@example.org", "modified_time": "2026-03-02T10:00:00Z" },
         { "event": "lead.created", "module": "Leads", "id": "%4", "email": "new%@example.org", "modified_time": "2026-03-01T10:00:00Z" },
@@ -302,7 +302,7 @@ async fn a_restore_keeps_merges_and_a_late_merge_still_respects_an_erasure() -> 
     run(shop, "identity put hubspot_id email").await?;
     publish(&shop.client, OFFER).await?;
     let url = install(shop, "hubspot").await?;
-    // The contact's address, a duplicate's address, and their merge.
+    // This scenario has three events: the contact's address, a duplicate contact's address, and the merge of the two.
     let mut story = yaml(include_str!("preset_people.yaml"))?[0].take();
     let event = |number: &str, step: usize| {
         serde_json::from_str::<Value>(&story["events"][step].to_string().replace('%', number))

@@ -93,12 +93,12 @@ fn plain(value: &Value) -> String {
     value.as_str().map_or(value.to_string(), str::to_owned)
 }
 
-/// Adds the incoming half of a preset, and returns its URL.
+/// Installs a preset's hook, and returns its URL.
 async fn install(bench: &Bench, preset: &str, key_host: &str) -> Result<String> {
     let flags = match preset {
         "amazon_ses" => format!("--set topic={TOPIC} --url {key_host}"),
         "postmark" | "sendgrid" => format!("--credential webhook_secret={preset}"),
-        // No setting can point the key set at a mock.
+        // The URL of this preset's signing keys is not configurable, so install a copy that points at the mock.
         "zoho_desk" => {
             for file in ["preset.yaml", "hook.yaml"] {
                 let original = workspace().join("formats/presets/zoho_desk").join(file);
@@ -131,7 +131,7 @@ async fn vendor_signals(bench: &Bench, preset: &str) -> Result<Vec<Signal>> {
 async fn check_signals(bench: &Bench, preset: &str, expected: &[Value]) -> Result<()> {
     let expected = expected.iter().map(text);
     let expected = expected.map(|line| line.split_once(" /").unwrap_or((line, "")));
-    // An event that has waited for its record is delivered in the background.
+    // An event that arrived before the vendor's record that it refers to is delivered later, in the background.
     let arrived = until(preset, Duration::from_secs(20), async || {
         let signals = vendor_signals(bench, preset).await?;
         Ok((signals.len() >= expected.len()).then_some(()))

@@ -39,7 +39,7 @@ async fn types_and_fields_are_listed_checked_by_lint_and_kept_through_restarts()
     let data = json!({ "cart": { "total": 42.5 }, "Due date": "Friday" });
     let updated = signal("shop.cart.updated", &customer("ann"), "1").data(&data)?;
     let started = send(&client, updated.attributes(&json!({ "country": "US" }))?).await?;
-    // Nothing else records a signal that concerns nobody.
+    // A signal that matches no customer is not stored, but must still appear in the live feed.
     let ignored = send(&client, signal("web.viewed", &customer("nobody"), "1")).await?;
     let feed = client.recent_signals(Default::default()).await?.signals;
     let first = feed.first().and_then(|recent| recent.signal.as_ref());

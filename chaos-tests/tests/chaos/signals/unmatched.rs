@@ -39,11 +39,11 @@ async fn a_skipped_signal_is_recorded_for_every_execution() -> Result<()> {
         );
     }
 
-    // The restarted node applies the log, as any other replica would.
+    // Restart, so that the state comes from replaying the log, as it would on a follower.
     server.kill()?;
     server.again().await?;
     let mut ids = Vec::new();
-    // Each has its start. `plan` has two unmatched signals, a move and an end, and `trial` has three unmatched signals.
+    // Besides its start event, `plan` has two unmatched signals, a transition and an end. `trial` has three unmatched signals.
     for (name, events) in [("plan", 5), ("trial", 4)] {
         let found = execution(&client, &ann, name).await?;
         assert_eq!(found.events, events, "{name}");

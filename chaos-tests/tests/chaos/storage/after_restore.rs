@@ -1,4 +1,4 @@
-//! After a restore: the hold, the stops that are carried forward, and the lost cluster's backups.
+//! After a restore: `begin-restored --hold`, carrying forward what was stopped after the backup, and the old cluster's backups.
 
 use crate::consent::restores::{backup, logged};
 use crate::journeys::batches::words;
@@ -90,7 +90,7 @@ async fn resent_signals_come_before_overdue_timers() -> Result<()> {
     new.server.crash().await?;
     new.client = new.server.client()?;
     new.start("cart.filled", "newcomer").await?;
-    // This answers the reminder, which the restored run has yet to reach.
+    // This signal responds to a reminder that the restored execution has not reached yet.
     new.start("cart.declined", "decliner").await?;
     new.start("cart.bought", "buyer").await?;
     // Both of these signals are from after the backup.
@@ -184,7 +184,7 @@ async fn audiences_wait_for_resent_signals_and_timers_wait_for_audiences() -> Re
     let mut new = restore(&place, setup().with_faults()).await?;
     run(&new.server, 0, "cluster begin-restored --hold").await?;
     new.server.faults()?.skip(DAY + DAY / 12)?;
-    // Without the hold, a new owner would announce both customers at once.
+    // Restart the server. Without the hold, the new owner would immediately announce both customers' audience changes.
     new.server.crash().await?;
     new.client = new.server.client()?;
     new.tell("app.login", "active", json!({ "plan": "pro" }))
@@ -196,7 +196,7 @@ async fn audiences_wait_for_resent_signals_and_timers_wait_for_audiences() -> Re
     );
     let released = run(&new.server, 0, "cluster release").await?;
     says(&released, "held for over 24 hours")?;
-    // The next owner has not seen the release, but must still wait for `paying` to settle.
+    // Restart right after `cluster release`. The new owner must still wait for the audience `paying` to settle.
     new.server.crash().await?;
     new.client = new.server.client()?;
     eventually("the lapsed customer is mailed", || {
@@ -363,14 +363,14 @@ async fn a_lost_clusters_backups_are_reported_until_they_are_deleted() -> Result
     );
     new.server.faults()?.skip(DAY * 2)?;
     until_notice(&new.server, "expired_backups", true).await?;
-    // The alert rules of 0.3.0 must not take the notice for a degraded cluster.
+    // Expired backups must be exported as a notice, not a problem, or the alert rules of 0.3.0 would report a degraded cluster.
     let (_, metrics) = new.server.http("/metrics").await?;
     ensure!(metrics.contains(r#"sojourn_notices{kind="expired_backups"} 1"#));
     ensure!(metrics.contains(r#"sojourn_problems{kind="expired_backups"} 0"#));
     says(&run(&new.server, 0, &show).await?, "past their retention")?;
     backup(&new.server, &place).await?;
 
-    // The command has the real time, at which nothing has expired.
+    // Only the server's clock was moved. By the CLI's clock, no backup has expired.
     says(
         &run(&new.server, 1, &format!("{delete} --all")).await?,
         "nothing was deleted",

@@ -1,4 +1,4 @@
-//! Backups of a cluster that works, and new clusters from them and from single folders.
+//! Backing up a running cluster, and restoring from a backup or from one node's data directory.
 
 use crate::support::load::{all_there_once, load, more};
 use crate::support::{customer, execution, publish, says, send, signal, until_execution};
@@ -62,7 +62,7 @@ async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Res
     let loading = load(client.clone(), "kept");
     more(&loading, 40).await?;
     backup(&cluster.commands(), &place).await?;
-    // the second builds on what other replicas gave
+    // Kill a node, so that the incremental backup continues from different replicas.
     cluster.kill(0)?;
     more(&loading, 40).await?;
     let before = loading.look(|books| books.receipts.clone());
@@ -82,7 +82,7 @@ async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Res
         .ends(0, &["cluster", "begin-restored"])
         .await?;
     new.kill()?;
-    // its history is whole too
+    // Rebuild from history, to check that it was restored completely too.
     std::fs::remove_dir_all(new.data().join("checkpoints"))?;
     new.again().await?;
     let _second = Server::start(Setup {
@@ -98,7 +98,7 @@ async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Res
         )
     })
     .await?;
-    // the same ids again, as senders repeat them
+    // Resend the same signal IDs, which must be recognised as duplicates.
     let again = load(client.clone(), "kept");
     more(&again, 30).await?;
     ensure!(again.finish().await?.receipts[0].duplicate);
@@ -110,7 +110,7 @@ async fn a_backup_under_load_and_a_surviving_folder_become_new_clusters() -> Res
     applied_at_most_once(&client, &customers).await?;
     ensure!(client.cluster_verify(&[]).await?.equal);
 
-    // of two that were left, each had all that was acknowledged
+    // With only two nodes left, every commit needed both. Either data directory therefore has every acknowledged signal.
     let (survivor, summary) = restored(
         &cluster.node(2).data().display().to_string(),
         Setup::default(),
@@ -169,7 +169,7 @@ async fn a_restored_cluster_stands_still_and_then_sends_what_fell_between_the_ma
     until_execution(&client, &ann, "invite", "has sent", |e| e.owed.is_empty()).await?;
     send(&client, signal("web.seen", &ann, "2")).await?;
     let mut late = backup(&old.commands(), &place).await?;
-    // as if the friend's shard had been marked a moment earlier
+    // Edit the manifest as if the friend's shard had been backed up just before the `signal` action reached it.
     let (shard, (file, mut mixed)) = (shard_of(&friend).await?, manifest(&place, id(&late))?);
     mixed["shards"][shard] = manifest(&place, id(&early))?.1["shards"][shard].take();
     late["shards"][shard] = early["shards"][shard].clone();
@@ -191,7 +191,7 @@ async fn a_restored_cluster_stands_still_and_then_sends_what_fell_between_the_ma
         &new.commands().ends(1, &["cluster", "status"]).await?,
         "suspended",
     )?;
-    // the timer is overdue
+    // The timer is overdue, but a suspended cluster must not fire it or change any state.
     has_hashes_of(&new, &late).await?;
     ensure!(
         execution(&client, &customer(&friend), "load")
@@ -280,7 +280,7 @@ async fn old_backups_go_but_not_what_others_need_and_a_rewound_cluster_begins_ag
     server.again().await?;
     ticks(&server, "a", 5).await?;
     let first = backup(&cli, &place).await?;
-    // as if it had been made long ago
+    // Make the first backup look years old.
     const OLD: &str = "20200101T000000Z";
     let ((file, text), old) = (manifest(&place, id(&first))?, Path::new(&place).join(OLD));
     std::fs::write(file, text.to_string().replace(id(&first), OLD))?;
@@ -298,7 +298,7 @@ async fn old_backups_go_but_not_what_others_need_and_a_rewound_cluster_begins_ag
     cli.ends(0, &["backup", "check", "--restore", "--from", &place])
         .await?;
 
-    // the same positions are given to other signals
+    // Roll the data directory back, so that new signals reuse log positions. The next backup must then be a full one.
     server.kill()?;
     copy_folder(&copy.data(), &server.data())?;
     server.again().await?;

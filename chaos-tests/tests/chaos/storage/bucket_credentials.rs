@@ -23,10 +23,10 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-/// The sources that were asked or whose key signed a request. Each source's key ID is its name.
+/// The credential sources that were contacted, or whose key signed a request. Each mock source uses its name as its key ID.
 type Used = Arc<Mutex<BTreeSet<String>>>;
 
-/// Serves the container agent and the metadata service in front of the bucket.
+/// Middleware that adds mocks of the container agent and the metadata service to the bucket's server.
 async fn platform(State(used): State<Used>, request: Request, bucket: Next) -> Response {
     let authorization = request.headers().get("authorization");
     let authorization = authorization

@@ -73,7 +73,7 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
         "{listed}"
     );
 
-    // The node has no key, and encrypts what it adds for that of the newest backup.
+    // The node has no key file, so it encrypts later erasures and opt-outs with the newest backup's public key.
     let receipt = erase(&cli, "email=bo@example.org").await?;
     let is_recorded = |r: &serde_json::Value| r["backup_locations"][0]["recorded_at"].is_string();
     until_receipt(&cli, &receipt, is_recorded).await?;
@@ -105,14 +105,15 @@ async fn an_encrypted_backup_is_restored_only_with_its_key() -> Result<()> {
             &["--key-file", other.as_str()][..],
             "does not have the matching key",
         ),
-        // Without its later erasures, the unencrypted backup would bring Bo back.
+        // Even the unencrypted backup needs the key. Bo's later erasure is encrypted, and restoring without it would bring him
+        // back.
         (&["--at", plain][..], "is encrypted"),
     ] {
         says(&cli.ends(2, &[&restore[..], flags].concat()).await?, words)?;
         ensure!(!Path::new(&data).exists(), "{flags:?}");
     }
 
-    // A key file with a new first key still opens the earlier backups.
+    // After a new key is added at the top of the key file, earlier backups can still be decrypted.
     std::fs::write(
         &both,
         [std::fs::read(&other)?, std::fs::read(&key)?].concat(),

@@ -10,7 +10,7 @@ use sojourn_chaos_tests::load::JOURNEY;
 use sojourn_chaos_tests::process::Setup;
 use std::path::PathBuf;
 
-/// Starts a cluster whose history is in table files, where a purge puts it.
+/// Starts a cluster, and erases a customer so that the purge flushes history to table files.
 async fn with_tables(nodes: usize) -> Result<Cluster> {
     let cluster = Cluster::start(nodes, Setup::default()).await?;
     let (client, cli) = (cluster.client()?, cluster.commands());

@@ -1,4 +1,4 @@
-//! A flood of new customers does not stay awake, and being passivated early changes nothing for them.
+//! During a flood of new customers, most are passivated early, which must not change how their signals are processed.
 
 use crate::support::{customer, publish, send, signal};
 use anyhow::{Context, Result, ensure};
@@ -9,7 +9,7 @@ use sojourn_cluster::ring::shard_of;
 use sojourn_engine::limits::AWAKE_CUSTOMERS;
 use sojourn_journey::identifier::customer_hash;
 
-/// With many shards, a few hundred customers are enough to flood one of them.
+/// The shards share the limit on active customers, so with many shards a few hundred customers overflow one.
 const SHARDS: u16 = 64;
 const JOURNEY: &str = "
 journey: visits

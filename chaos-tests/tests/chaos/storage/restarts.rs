@@ -1,4 +1,4 @@
-//! Restarts: after checkpoints, after kills, and with its checkpoints destroyed, a server is what it was.
+//! A server recovers exactly the same state after a clean stop, a crash or the loss of its checkpoints.
 
 use crate::support::{chance, customer, publish, signal};
 use anyhow::{Context, Result, bail, ensure};
@@ -30,7 +30,7 @@ stages:
 "#;
 const KINDS: [&str; 6] = ["r.start", "r.step", "r.step", "r.other", "r.done", "r.gone"];
 
-/// What a story has sent, with the receipts.
+/// The signals that a test has sent, with their receipts.
 #[derive(Default)]
 struct Ledger {
     sent: Vec<(Signal, Receipt)>,
@@ -41,7 +41,7 @@ impl Ledger {
         self.sent.iter().map(|(_, r)| r.clone()).collect()
     }
 
-    /// Sends a round of signals of some customers, chosen by chance, many at once.
+    /// Pipelines signals to randomly chosen customers, and records their receipts.
     async fn round(
         &mut self,
         client: &Client,
@@ -63,7 +63,7 @@ impl Ledger {
             let Some(receipt) = outcome.receipt() else {
                 bail!("signal {}: {outcome:?}", signal.signal_id());
             };
-            // over a crash the first answer may have been lost on its way: this one is the same
+            // If a crash lost the original receipt, this one is a duplicate that differs only in that flag.
             let first = Receipt {
                 duplicate: false,
                 ..receipt.clone()
@@ -74,7 +74,7 @@ impl Ledger {
     }
 }
 
-/// How many checkpoints there are, seen from outside: the folder's newest change.
+/// The latest modification time of anything in a directory, which shows when a checkpoint was last written.
 fn newest(folder: &Path) -> Result<std::time::SystemTime> {
     let mut newest = std::fs::metadata(folder)?.modified()?;
     for entry in std::fs::read_dir(folder)? {
@@ -89,7 +89,7 @@ fn newest(folder: &Path) -> Result<std::time::SystemTime> {
     Ok(newest)
 }
 
-/// Waits for a checkpoint that was written after now.
+/// Waits for the next checkpoint.
 async fn checkpointed(server: &Server) -> Result<()> {
     let folder = server.data().join("checkpoints");
     let before = std::time::SystemTime::now();
@@ -119,7 +119,7 @@ async fn timelines_receipts_and_figures_survive_checkpoints_stops_and_kills() ->
         if round % 2 == 0 {
             checkpointed(&server).await?;
         }
-        // log actions settle by themselves: figures are compared when nothing is owed any more
+        // Log actions finish in the background and add events, so wait for them before taking the snapshot.
         let before = settled(&client).await?;
         match round {
             1 => drop(server.stop().await?),
@@ -138,7 +138,7 @@ async fn timelines_receipts_and_figures_survive_checkpoints_stops_and_kills() ->
     duplicates_get_the_first_answer(&client, &ledger.sent[some..]).await
 }
 
-/// The figures once nothing is owed.
+/// Waits until no action is pending, and returns the journey's report and executions.
 async fn settled(client: &Client) -> Result<sojourn_chaos_tests::invariants::Figures> {
     until("nothing is owed", Duration::from_secs(30), async || {
         let first = figures(client, "round").await?;
@@ -232,7 +232,7 @@ async fn destroyed(story: &str, orderly: bool) -> Result<()> {
         timelines.push(records(&client, who).await?);
     }
     if orderly {
-        // the log is purged up to the last checkpoint, so that history alone has it all
+        // A clean stop checkpoints and purges the log, so the rebuild must rely on history alone.
         server.stop().await?;
     } else {
         server.kill()?;
@@ -255,7 +255,7 @@ async fn destroyed(story: &str, orderly: bool) -> Result<()> {
         ensure!(before == after, "{who}: {before:#?} became {after:#?}");
     }
     all_promises(&client, &ledger, &customers).await?;
-    // and it goes on
+    // The rebuilt server keeps working, and survives another crash.
     ledger.round(&client, &mut chance, &customers, 100).await?;
     server.crash().await?;
     all_promises(&client, &ledger, &customers).await

@@ -1,4 +1,4 @@
-//! Restores as operators meet them: after a rehearsal, onto a new volume, and with receivers that drop repeats.
+//! Realistic restores: after a rehearsal, onto a new volume, and with webhook receivers that deduplicate requests.
 
 use crate::support::{customer, execution, publish, says, send, signal};
 use anyhow::{Context, Result, ensure};

@@ -94,7 +94,7 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
             Ok(found)
         });
         let captured = captured.await?;
-        // Of a link, only the code at its end is wanted.
+        // If the captured value is a link, keep only the code at its end.
         let captured = captured.rsplit(['#', '=', '/']).next().unwrap_or_default();
         if !name.is_empty() {
             values.insert(format!("{{{name}}}"), captured.to_owned());
@@ -104,7 +104,7 @@ async fn every_change_leaves_an_audit_row_without_secrets_or_identifiers() -> Re
         }
     }
 
-    // Reading makes a node append the rows that it has collected.
+    // Reading the audit trail makes a node flush its buffered rows.
     rows(
         &guarded::connect(&guarded.server().url(), &guarded.root)?,
         "*",

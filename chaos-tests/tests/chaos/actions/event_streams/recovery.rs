@@ -95,7 +95,7 @@ async fn a_backlog_survives_a_crash_and_a_restore() -> Result<()> {
     client.cluster_begin_restored("test").await?;
     order(&client, "ann", &["shipped"]).await?;
     status(&client, "all", |info| info.delivered == 4).await?;
-    // The payment was in the backup and keeps its ID. The shipment was decided again, and gets new ones.
+    // The payment's event was in the backup, so it keeps its ID. The shipment was processed again, so its events get new IDs.
     let repeated = sink.all("all").split_off(4);
     ensure!(summaries(&repeated, "ann") == WHOLE_ORDER[1..]);
     ensure!(repeated[0] == original[1] && repeated[1]["id"] != original[2]["id"]);

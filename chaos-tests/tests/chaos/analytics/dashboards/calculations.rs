@@ -49,7 +49,7 @@ struct Sale {
     plan: &'static str,
     is_refund: bool,
     cents: i32,
-    /// In Amsterdam.
+    /// The date in Amsterdam's time zone.
     day: Date,
 }
 
@@ -119,7 +119,7 @@ fn check(
     assert_eq!(rounded(cell.change), rounded(change), "{current:?}");
 }
 
-/// Checks a card with a row for each day. `counterpart` gives the day that one is compared with.
+/// Checks a card with a row for each day. `counterpart` maps a day to the earlier day that it is compared with.
 fn check_days(
     card: &CardResult,
     sales: &[Sale],
@@ -151,7 +151,7 @@ fn check_days(
     check(total, sales, (current, earlier), |_| true);
 }
 
-/// The customers that a cell opens.
+/// The customers who are listed when a user drills down into a cell.
 async fn opened<'a>(
     client: &Client,
     sales: &'a [Sale],
@@ -204,7 +204,8 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
     let all = &cards[5].rows.last().context("no rows")?.cells[0];
     check(all, sales, (&ever, None), |_| true);
 
-    // The first week has three days in March and four in February, and the last has seven and four.
+    // The first row has three days in March but four in February, and the last week has seven and four. Weeks of unequal length
+    // are not compared.
     let weeks = cards[9].rows.iter();
     let is_compared: Vec<bool> = weeks.map(|row| row.cells[0].previous.is_some()).collect();
     assert_eq!(is_compared, [false, true, true, true, false, true]);
@@ -226,7 +227,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
         }
     }
 
-    // Each term opens its own records, in each period.
+    // Each term of the formula links to its own records, in each period.
     let (cell, refunded) = (&table.rows[0].cells[7], &table.terms[1]);
     let previous = cell.previous.as_deref().context("no previous value")?;
     assert_eq!((refunded.name.as_str(), &cell.records), ("refunded", &None));
@@ -243,7 +244,7 @@ pub(super) async fn match_the_raw_events(shop: &Shop) -> Result<()> {
         assert_eq!(found, customers(days, "pro", true));
     }
 
-    // So does a funnel's earlier value. If that is zero, there is a difference but no relative change.
+    // A funnel's previous value links to its records too. If that value is zero, there is a difference but no percentage change.
     let funnel = &cards[6];
     let first_step = |plan: &str| {
         let mut rows = funnel.rows.iter();
@@ -336,14 +337,15 @@ async fn saving_them_needs_feature_level_9() -> Result<()> {
     Ok(())
 }
 
-/// The dashboard also needs more reports than one call to Path Finder allows.
+/// Checks that today is compared with yesterday up to the same time of day. The 26 cards also need more reports than fit in one
+/// Path Finder request.
 async fn yesterday_is_cut_at_this_time(client: &Client) -> Result<()> {
     let now = Timestamp::now();
     for minutes in [1, 2, 3, 23 * 60, 24 * 60 + 5, 25 * 60] {
         let event = signal("door.opened", &customer("door"), &format!("door-{minutes}"));
         send(client, event.time(now - SignedDuration::from_mins(minutes))).await?;
     }
-    // In this zone it is about noon.
+    // Choose a time zone in which it is about noon, so that the test cannot span midnight.
     let zone = format!("Etc/GMT{:+}", now.in_tz("UTC")?.hour() - 12);
     let card = json!({ "title": "T", "type": "number", "metric": "events", "activities": "door.opened", "period_of": "events" });
     let cards = vec![card; 26];

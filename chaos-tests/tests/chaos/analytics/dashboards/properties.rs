@@ -12,7 +12,7 @@ use sojourn_client::wire::{
     RunDashboardResponse,
 };
 
-/// By default, it merges repeats and ends a path after 30 quiet days.
+/// This definition uses the defaults, which merge repeated events and end a path after 30 days of inactivity.
 const PATHS: &str = "
 paths: store
 goal: paid
@@ -91,7 +91,7 @@ async fn fill(client: &Client) -> Result<()> {
     Ok(())
 }
 
-/// Runs a dashboard, and checks that each of its numbers opens as many paths as it says.
+/// Runs a dashboard, and checks that drilling down into each number lists the expected number of paths.
 async fn run(
     client: &Client,
     text: &str,
@@ -200,7 +200,7 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
     ];
     for (card, expected) in cards.iter().zip(expected) {
         let mut found = rows(card);
-        // Stages are timed by the server's clock.
+        // Drop the median time in stage, which depends on the server's clock.
         if card.title == "Stages" {
             let median = card.rows[1].cells[4].text.len();
             let length = found[1].len() - median;
@@ -226,7 +226,7 @@ pub(super) async fn are_those_of_each_event(shop: &Shop) -> Result<()> {
     let dutch = run(client, STORE, &[("Country", "NL")]).await?;
     assert_eq!(dutch.filters[0].values, ["NL", "NO"]);
     assert_eq!(rows(&dutch.cards[0]), ["EUR: 150", "All: 150"]);
-    // The card's own `where` still holds.
+    // The card's own `where` applies in addition to the dashboard's filter.
     assert_eq!(rows(&dutch.cards[3]), ["All: 0"]);
     let two = [("Source", "mail"), ("Source", "search")];
     let cards = run(client, STORE, &two).await?.cards;
@@ -329,7 +329,7 @@ async fn emails_get_the_revenue_that_followed(shop: &Shop) -> Result<()> {
         "{warnings:?}"
     );
 
-    // A required email in between takes nothing from the newsletter.
+    // A `required` email between the newsletter and the purchase does not take the newsletter's credit for it.
     let reset = NEWS
         .replace("letter", "reset")
         .replace("News", "Password, required: true");
@@ -337,7 +337,7 @@ async fn emails_get_the_revenue_that_followed(shop: &Shop) -> Result<()> {
     shop.start("reset.wanted", "fin").await?;
     shop.settled("fin", "reset").await?;
     let paid = signal("store.paid", &customer("fin"), "order-5");
-    // A purchase's own `class` has nothing to do with that of emails.
+    // A `class` field in the purchase's data must not be confused with the `class` of an email.
     let data = json!({ "amount": 5, "class": "required" });
     send(client, paid.data(&data)?).await?;
     let cards = run(client, EMAILS, &[]).await?.cards;

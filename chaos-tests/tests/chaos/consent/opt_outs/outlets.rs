@@ -16,12 +16,13 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 
 pub const EMAILS: [&str; 2] = ["relay", "provider"];
-/// A push message names no address, so the customer's phone number is looked up for it.
+/// The channels that an SMS opt-out blocks. A push message has no address, so it is checked against the customer's phone number.
 pub const TEXTS: [&str; 4] = ["operation", "webhook", "call", "push"];
 pub const EMAIL_RECEIPT: &str = "email-receipt";
 pub const TEXT_RECEIPT: &str = "text-receipt";
 
-/// Each message names its channel and the campaign signal's tag. Each has another spelling of the address.
+/// Sends a message on every channel, labelled with the channel and the signal's tag. The actions spell the address in different
+/// ways.
 const CAMPAIGN: &str = r#"
 journey: campaign
 entry: [{ on: shop.campaign }]
@@ -59,7 +60,7 @@ operations:
     json: { to: "{{ to }}", text: "{{ text }}" }
 "#;
 
-/// A person, whose identifiers follow from their number.
+/// A test person, whose identifiers are derived from this number.
 #[derive(Clone, Copy, Debug)]
 pub struct Person(pub usize);
 
@@ -165,7 +166,7 @@ impl Outlets {
         Ok(path.display().to_string())
     }
 
-    /// Loses the server, and replaces it with a restored one.
+    /// Kills the server, and replaces it with one restored from a backup.
     pub async fn restore(&mut self, from: &str) -> Result<()> {
         self.worker.abort();
         self.shop.server.kill()?;
@@ -192,7 +193,7 @@ impl Outlets {
         .await
     }
 
-    /// Reports a person by their ID alone, and returns whether they get a push message. Their displayed consent must agree.
+    /// Sends a signal with only the person's ID, and returns whether they get a push message. Their displayed consent must agree.
     pub async fn push(&self, person: Person) -> Result<bool> {
         let (client, name) = (&self.shop.client, person.name());
         let count = || self.api.bodies_with(&format!("<app {name}>")).len();

@@ -68,7 +68,7 @@ async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()>
         "+31612345678",
     )?;
 
-    // Without a country, a national number must not lift the opt-outs of two people.
+    // Without a country code, this number matches two suppressions, so removing it must be refused.
     bench.run(0, "suppression add +33612345678").await?;
     says(
         &bench.run(1, "suppression remove 0612345678").await?,
@@ -87,12 +87,12 @@ async fn a_suppressed_number_is_recognised_however_it_is_written() -> Result<()>
     expect(true, json!(["06 12 34 56 78"])).await?;
     expect(false, json!(["31612345678", "+447700900123"])).await?;
 
-    // A customer's consent says nothing about another person's number.
+    // A customer's consent must not lift the suppression of someone else's number.
     let phone = json!({ "phone": "+15005550102" });
     send(client, signal("email.subscribed").attributes(&phone)?).await?;
     expect(false, json!(["+15005550101"])).await?;
 
-    // Subscribing to email does not take back a STOP, but the operator's command does.
+    // Subscribing to email does not undo an SMS STOP reply, but `customer subscribe` does.
     let addresses = json!({ "email": "ann@example.org", "phone": "1 500 555 0101" });
     send(client, signal("email.subscribed").attributes(&addresses)?).await?;
     expect(false, json!(["+15005550101", "555-0101"])).await?;

@@ -46,12 +46,12 @@ async fn only_their_own_consent_ends_an_erased_customers_opt_out() -> Result<()>
     }
     ensure!(run("customer topics id=ann --json").await? == topics);
 
-    // Another customer's consent does not count after a merge.
+    // Merging with a customer who has consented does not lift the opt-out.
     shop.tell("email.subscribed", "other", json!({})).await?;
     client.merge(&id("cy"), &id("other"), &command()).await?;
     ensure!(!is_reached("other").await?);
 
-    // An opt-out that arrives after the erasure covers the key too.
+    // An opt-out for an erased customer's ID applies when they return.
     shop.start("shop.joined", "di").await?;
     erase(id("di")).await?;
     run("customer unsubscribe id=di").await?;
@@ -127,7 +127,7 @@ async fn an_erasure_does_not_change_who_may_be_contacted() -> Result<()> {
     run(shop, "suppression remove ann@example.org").await?;
     ensure!(is_reached(shop, "ann", "example.com").await?);
 
-    // Neither a STOP reply nor the opt-out of a former address stopped email before the erasure.
+    // An SMS opt-out and the opt-out of a former address do not block Bo's email, and erasing him must not change that.
     let addresses = json!({ "email": "old@example.org", "phone": "+447700900101" });
     shop.tell("shop.offer", "bo", addresses).await?;
     shop.settled("bo", "offer").await?;

@@ -1,4 +1,4 @@
-//! History that expires by age, and what journeys, audiences and reports make of it.
+//! How expired history affects journeys, audiences and reports.
 
 use super::{event, file, has_members, put};
 use crate::compatibility::upgrade::start_on_kept;
@@ -36,7 +36,8 @@ async fn until_expired(client: &Client) -> Result<()> {
     .await
 }
 
-/// Sets a period of 30 days once the cluster has confirmed a skip beyond it, and waits for its effect.
+/// Waits until the cluster has accepted the test's clock jump, then sets a 30-day retention period and waits for history to
+/// expire.
 async fn expire(client: &Client) -> Result<()> {
     until("some history is old", WHOLE, async || {
         Ok(client
@@ -168,7 +169,7 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
     server.again().await?;
     has_expired(&server).await?;
 
-    // Nobody is mistaken for someone who has never ordered.
+    // A customer whose orders have expired must not be treated as never having ordered.
     let (client, cli) = (server.client()?, server.commands());
     ensure!(put(&server, "buyers", "happened(shop.order, 90d)").await? == 2);
     ensure!(put(&server, "quiet", "count(shop.order, 30d) == 0").await? == 2);
@@ -188,7 +189,7 @@ async fn an_active_customer_loses_old_history_quietly_and_keeps_running_timeline
     ensure!(send(&client, recent).await?.duplicate);
     ensure!(!send(&client, first_order.clone()).await?.duplicate);
     ensure!(send(&client, first_order).await?.duplicate);
-    // A version that needs her old orders must not conclude that there were none.
+    // Migrating Ann to a version that reads her expired orders must not assume that she had none.
     let member = journey("member", "on: web.signup", "web.left");
     publish(
         &client,
@@ -268,7 +269,7 @@ async fn a_merged_record_keeps_the_start_of_a_held_execution_until_that_expires(
     cli.ends(0, &words("customer unlink device=d --reason shared"))
         .await?;
     has_members(&cli, "buyers", &["device=d"]).await?;
-    // A record that has already expired still hands over its times.
+    // A record whose history has expired still knows when each signal type occurred, and a merge carries that over.
     send(&client, event("web.login", "cy").customer("device", "e")).await?;
     put(&server, "guests", "happened(web.signup)").await?;
     has_members(&cli, "guests", &["device=d", "id=cy"]).await
@@ -296,7 +297,7 @@ async fn a_replica_that_was_down_deletes_the_same_history() -> Result<()> {
         cluster.node(place).faults()?.skip(40 * DAY)?;
     }
 
-    // Each node confirms the new time separately, so a preview cannot tell when all are done.
+    // Each node accepts the clock jump separately, so poll the timelines instead of relying on a preview.
     until("only the running execution is left", WHOLE, async || {
         let left = records(&client, &customer("ann")).await?.len()
             + records(&client, &customer("bo")).await?.len();

@@ -82,7 +82,8 @@ async fn an_edit_and_a_history_import_start_nobody() -> Result<()> {
     let imported = event("shop.paid", "cem").time(days_ago(3)?);
     send(&client, imported.history(History::Last)).await?;
     send(&client, event("shop.paid", "dee").time(days_ago(2)?)).await?;
-    // This live join comes last, so any earlier notice would have been processed by the time that it is.
+    // Only Eve's live signal should start the journey. It comes last, so any wrong entry for the others would have happened
+    // before hers.
     send(&client, event("shop.paid", "eve")).await?;
     let all = ["id=ann", "id=bob", "id=cem", "id=dee", "id=eve"];
     has_members(&cli, "paying", &all).await?;
@@ -146,7 +147,7 @@ async fn an_audience_cannot_be_deleted_while_a_journey_needs_it() -> Result<()> 
     send(&client, event("app.thanked", "ann")).await?;
     cli.ends(0, &delete).await?;
     ensure!(cli.json(&words("customer show id=ann")).await?["audiences"] == json!([]));
-    // A new audience of the same name inherits no one.
+    // A new audience with the same name does not inherit the deleted one's members.
     ensure!(put(&server, "pro", "customer.plan == \"team\"").await? == 0);
     Ok(())
 }
@@ -196,7 +197,8 @@ async fn a_merge_is_not_announced_before_the_signal_that_caused_it() -> Result<(
     publish(&client, &greeting("undecided", 100)).await?;
     for n in 100..=120 {
         let (known, visitor) = (format!("crm={n}"), format!("visitor={n}"));
-        // Together, the two records are a member. Only the last customer stays one after the signal that links them.
+        // The two records match the audience only when merged. The linking signal also empties the cart, so only the last
+        // customer, whose cart stays full, may join.
         let cart = if n == 120 { "full" } else { "empty" };
         for (who, attributes) in [
             (&known, json!({ "plan": "pro" })),

@@ -48,7 +48,7 @@ async fn new_definitions_read_merged_records_on_other_nodes() -> Result<()> {
                 &Identifier::new("device", name),
                 &total.to_string(),
             );
-            // A record's orders take more than one page.
+            // Make the orders so large that reading one record's history takes several pages.
             let order = order.data(&json!({ "total": total, "note": "x".repeat(150_000) }))?;
             send(
                 &client,
@@ -98,7 +98,7 @@ async fn a_row_counts_once_after_the_window_a_merge_and_a_restore() -> Result<()
     let backups = server.scratch().join("backups").display().to_string();
     cli.ends(0, &["backup", "now", "--to", &backups]).await?;
 
-    // The checkpoint of a clean stop drops the old receipts.
+    // Skip past the deduplication window and stop cleanly, so that the final checkpoint drops the old receipts.
     server.faults()?.skip(Duration::from_hours(240))?;
     send(
         &server.client()?,
@@ -166,7 +166,7 @@ customer: { id: body.who }
 attributes: { seats: body.seats }
 "#;
 
-/// The engine's laws vary the signals, and this test the interfaces that carry them.
+/// Sends the same orders through each interface. The property tests in `engine/tests/laws` cover different sequences of signals.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_route_gives_the_same_attributes_and_memberships() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
@@ -212,7 +212,7 @@ async fn every_route_gives_the_same_attributes_and_memberships() -> Result<()> {
     ensure!(put(&server, "before", &when(30)).await? == 4);
     ensure!(put(&server, "after", &when(31)).await? == 4);
 
-    // An upload has no attributes.
+    // Uploaded event logs cannot set attributes, so this condition uses only the orders.
     let spent = |days: u32| format!("sum(shop.order, {days}d, signal.data.total) == 30.5");
     put(&server, "before", &spent(30)).await?;
     upload(

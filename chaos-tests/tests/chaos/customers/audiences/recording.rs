@@ -1,4 +1,4 @@
-//! Which signals of unknown customers are recorded, and the warnings about the others.
+//! Which signals from unknown customers are stored, and the warnings about those that are not.
 
 use super::file;
 use crate::compatibility::upgrade::start_on_kept;

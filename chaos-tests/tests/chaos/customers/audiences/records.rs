@@ -1,4 +1,4 @@
-//! Measures, merges, exports and erasures.
+//! Audiences that count or sum signals, and how merges, exports and erasures treat their data.
 
 use super::{EVERYONE, PRO, days_ago, event, has_members, preview, put, set_plan, why};
 use crate::customers::merges::{link_identifiers, signal};
@@ -33,7 +33,7 @@ async fn counts_and_sums_are_filled_from_earlier_signals() -> Result<()> {
     says(&ann["parts"].to_string(), "250.5")?;
     says(&ann["summary"].to_string(), "Leaves at")?;
 
-    // New signals add to the measures, and those that filled them are not counted twice.
+    // New signals add to the running totals, and the signals that were backfilled from history are not counted twice.
     order("bob", 0, 101.0).await?;
     has_members(&cli, "large", &["id=ann", "id=bob"]).await?;
     has_members(&cli, "spent", &["id=ann", "id=cem"]).await?;

@@ -1,4 +1,4 @@
-//! Warnings about values and attributes, and the upgrade to the corrected rules.
+//! Warnings about the values and attributes in audience conditions, and upgrading to the corrected evaluation rules.
 
 use super::*;
 

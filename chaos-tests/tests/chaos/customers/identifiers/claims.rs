@@ -97,7 +97,8 @@ async fn new_identifiers_link_across_an_upgrade_an_import_an_erasure_and_a_resto
     for identifier in ["crm_id=erased", "visitor=erased"] {
         is_unknown(&client, identifier).await?;
     }
-    // A tombstone cannot be claimed, so the first of these needs an ordinary merge.
+    // An erased identifier leaves a tombstone record, so linking it needs a full merge instead of the shortcut for new
+    // identifiers.
     emit(&client, VIEWED, "crm_id=live visitor=erased").await?;
     emit(&client, VIEWED, "crm_id=live visitor=new").await?;
     for identifier in ["visitor=erased", "visitor=new"] {

@@ -47,7 +47,7 @@ pub async fn filters_follow_merges(server: &Server) -> Result<()> {
     let first = [("--visited b", 1), ("--moved a:b", 1), ("--visited c", 0)];
     counts(cli, &first).await?;
 
-    // The move from b to c is at neither the first record nor the last.
+    // The transition from b to c is stored in the middle one of three merged records.
     tell(client, "tour.next", "t4", "visitor=t").await?;
     tell(client, "web.login", "t5", "visitor=t crm=t").await?;
     counts(cli, &[("--moved b:c", 1), ("--moved a:c", 0)]).await?;
@@ -61,14 +61,14 @@ pub async fn filters_follow_merges(server: &Server) -> Result<()> {
     )
     .await?;
 
-    // A migration renames the visit that the merge interrupted.
+    // A migration renames the stage that the execution was in during the merge.
     let renamed = TOUR.replace(": c,", ": sea,");
     publish(client, &renamed).await?;
     let migrate = "journey migrate tour --from 1 --to 2 --map c=sea --reason x --yes --wait";
     run(cli, migrate).await?;
     counts(cli, &[("--moved b:sea", 1), ("--visited c", 0)]).await?;
 
-    // Once it has ended, the execution stays at a record that becomes a pointer.
+    // An ended execution is not moved by a merge, so filters must find it in the record that was merged away.
     tell(client, "tour.next", "t6", "visitor=t").await?;
     tell(client, "tour.next", "t7", "visitor=t").await?;
     tell(client, "web.login", "t8", "crm=u visitor=u").await?;
@@ -77,7 +77,7 @@ pub async fn filters_follow_merges(server: &Server) -> Result<()> {
     let whole = ["--moved a:b", "--moved b:sea", "--moved sea:d"];
     counts(cli, &whole.map(|filter| (filter, 1))).await?;
 
-    // Erasing the unlinked visitor removes only the move that their record had.
+    // Erasing the unlinked visitor removes only the transition from a to b, which was stored in their record.
     run(cli, "customer erase visitor=t --key-only --reason x --yes").await?;
     let is_gone = async || Ok((count(cli, "--visited a").await? == 0).then_some(()));
     until("the erased move is forgotten", WITHIN, is_gone).await?;

@@ -28,7 +28,7 @@ async fn every_report_agrees_with_the_relay() -> Result<()> {
     let seed = std::env::var("SOJOURN_SEED").map_or(Ok(3), |seed| seed.parse::<u64>())?;
     let (mut rng, mut all) = (StdRng::seed_from_u64(seed), Vec::from_iter(0..MEMBERS));
     all.shuffle(&mut rng);
-    // A third each is merged before the review, while the emails wait, and after they are sent.
+    // A third of the members are merged before the review, a third while the emails are pending, and a third after they are sent.
     let merged = all.clone();
     all.shuffle(&mut rng);
     let mut groups = all.chunks(2);
@@ -276,7 +276,7 @@ async fn common_signals_and_consent_events_come_only_when_asked_for() -> Result<
         "{plain:?}"
     );
 
-    // A rewind repeats nothing about an erased customer.
+    // Rewinding a stream must not redeliver an erased customer's events.
     let command = Command::new("ann", "test");
     world
         .shop

@@ -116,7 +116,7 @@ async fn a_resend_reaches_only_those_who_got_the_email_and_have_not_read_it() ->
     let resend = "broadcast send again --resend-of news";
     ensure!(cli.json(&words(resend)).await?["reached"] == 7);
 
-    // 0 opens, 1 clicks, 2 turns out to be 0, 3 leaves the topic, and 7 is new.
+    // Member 0 opens the email, 1 clicks, 2 is merged with 0, 3 unsubscribes from the topic, and 7 is new.
     read(&shop, "news", 0, "/mail/o/").await?;
     read(&shop, "news", 1, "/mail/c/").await?;
     run(
@@ -135,7 +135,7 @@ async fn a_resend_reaches_only_those_who_got_the_email_and_have_not_read_it() ->
     let review = cli.json(&words(resend)).await?;
     ensure!(review["members"] == 4 && review["reached"] == 3, "{review}");
 
-    // 4 opens the original while the resend waits.
+    // Member 4 opens the original email while the resend is pending.
     run(&cli, 0, "sending pause --reason test").await?;
     run(&cli, 0, &format!("{resend} --at-most 4")).await?;
     until("they have entered", WITHIN, async || {
@@ -196,7 +196,7 @@ async fn a_broadcast_can_be_rescheduled_until_it_starts() -> Result<()> {
     shop.server.faults()?.skip(Duration::from_secs(7_200))?;
     says(&run(&cli, 0, "broadcast show news").await?, "scheduled")?;
 
-    // It stays local, so Lima's turn comes five hours after UTC's.
+    // The rescheduled broadcast still uses local time, so the member in Lima is due five hours after the one in UTC.
     run(
         &cli,
         0,
@@ -231,7 +231,7 @@ async fn a_resend_respects_exclusions_erasure_and_imported_history() -> Result<(
     )
     .await?;
 
-    // 0 joins the staff, and 1 is erased and returns. Another system's emails to 2 and 4 are imported.
+    // Member 0 joins the staff, and member 1 is erased and returns. Another system's emails to members 2 and 4 are imported.
     set(client, "email=c0@example.org", json!({ "desk": 1 })).await?;
     run(
         &cli,
@@ -287,7 +287,7 @@ async fn a_resend_avoids_an_address_whose_reader_has_left_the_audience() -> Resu
     }
     run(&cli, 0, &format!("{SEND} --at-most 2 --wait")).await?;
     read(&shop, "news", 0, "/mail/o/").await?;
-    // Either of them may be the reader.
+    // The two customers share an address, so either may have opened the email. Neither may get the resend.
     for twin in ["crm=1", "crm=2"] {
         set(client, twin, json!({ "plan": "free" })).await?;
         let resend = "broadcast send again --resend-of news --once-per-address";

@@ -73,7 +73,7 @@ async fn a_member_who_is_merged_during_an_enrolment_enters_once() -> Result<()> 
     let (shop, cli) = shop(setup(), 12).await?;
     let client = &shop.client;
     link_identifiers(client).await?;
-    // Without the mark, this journey would admit the same person again at once.
+    // This journey ends immediately and allows re-entry, so only the batch's marker on the customer prevents a second entry.
     let once = "journey: once\nreentry: { mode: after_exit }\nentry: [{ on: a.b }]\nstages: [{ stage: done, end: done }]";
     publish(client, once).await?;
     run(

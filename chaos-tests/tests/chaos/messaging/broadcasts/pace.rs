@@ -1,4 +1,4 @@
-//! A broadcast gives way to other email, and slows down for a relay that throttles.
+//! Broadcasts have a lower priority than other email, and slow down when the relay throttles them.
 
 use super::{SEND, addresses, recipients, run, sent, setup, shop};
 use crate::support::mailing::{OFFER, Shop};
@@ -65,7 +65,7 @@ async fn urgent_email_goes_before_journeys_and_journeys_before_a_broadcast() -> 
         .map(|m| m.header("Subject"))
         .collect();
     ensure!(subjects.len() == 85);
-    // The terms wait for the welcome, which is therefore urgent too.
+    // The urgent Terms email must follow the Welcome email, so Welcome inherits its priority.
     ensure!(
         subjects[..5] == ["News", "Sale", "Receipt", "Welcome", "Offer"]
             || subjects[..6] == ["News", "Sale", "Receipt", "Welcome", "Terms", "Offer"],

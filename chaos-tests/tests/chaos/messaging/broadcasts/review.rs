@@ -1,4 +1,4 @@
-//! A review keeps its word: exactly the people whom it counts are handed to the relay.
+//! A broadcast's review is accurate: exactly the people whom it counts are emailed.
 
 use super::{
     SEND, addresses, prepare, recipients, run, sent, set, setup, shop, signal, until_news, words,
@@ -38,7 +38,7 @@ fn by_code(rows: &Value) -> Value {
     }))
 }
 
-/// Adds a member who has the obstacle with this code, if any.
+/// Adds a member. `obstacle` is the code of the reason why they cannot be emailed, or empty.
 async fn add(shop: &Shop, n: usize, to: &str, obstacle: &str) -> Result<()> {
     let (who, cli) = (format!("crm={n}"), shop.server.commands());
     let mut attributes = json!({ "plan": "pro", "email": to, "seats": 0 });
@@ -100,7 +100,8 @@ async fn the_relay_gets_exactly_the_members_whom_the_review_counts() -> Result<(
         ];
         for n in 0..40 {
             let kind = random.random_range(0..14_usize).saturating_sub(6);
-            // The later obstacles would apply to everyone at an address.
+            // Only the first four kinds of member share addresses, because the other exclusions would affect everyone at an
+            // address.
             let to = super::address(if kind < 4 {
                 random.random_range(100..112)
             } else {
@@ -378,7 +379,8 @@ async fn a_shared_address_gets_no_copy_from_a_waiting_email_or_a_follow_up() -> 
     run(&cli, 0, &format!("{SEND} --once-per-address --at-most 5")).await?;
     until_news(&shop.client, "four have entered", |_, c| c.entered == 4).await?;
     add(&shop, 12, "c0@example.org", "").await?;
-    // The merged customer keeps the address of `--into`, which one of their records was assigned.
+    // The merged customer keeps the address of `crm=13`. The broadcast reserved it for that record, so it must still get one
+    // email.
     run(&cli, 0, "customer merge crm=14 --into crm=13 --reason test").await?;
     run(&cli, 0, "sending resume").await?;
     sent(&shop.client).await?;

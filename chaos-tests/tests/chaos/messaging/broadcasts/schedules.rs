@@ -104,7 +104,7 @@ async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
     .await?;
     run(&cli, 0, "broadcast pause news").await?;
     shop.server.faults()?.skip(Duration::from_secs(600))?;
-    // Time for the emails to go out if the pause did not hold them.
+    // Allow enough time for the emails to be sent if the pause were not working.
     tokio::time::sleep(Duration::from_secs(3)).await;
     ensure!(shop.relay.asked().is_empty());
 
@@ -116,7 +116,7 @@ async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
     ensure!(now.state() == BroadcastState::Sending);
     ensure!(recipients(&shop.relay) == addresses(0..2));
 
-    // Only the broadcast controls its journey.
+    // A broadcast's generated journey cannot be managed with the ordinary journey commands.
     for line in [
         "journey migrate broadcast.news --from 1 --to 2 --yes --reason test",
         "execution migrate --customer email=c3@example.org --journey broadcast.news --from 1 --to 2 --reason test",
@@ -126,7 +126,7 @@ async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
         says(&run(&cli, 1, line).await?, "generated for a broadcast")?;
     }
 
-    // Moving the last execution on stands in for its time coming, nine hours from now.
+    // The member in Lima is not due for nine hours, so simulate that with an override.
     run(&cli, 0, "broadcast cancel news").await?;
     let lima = "--customer email=c3@example.org --journey broadcast.news";
     run(
@@ -149,7 +149,7 @@ async fn a_local_broadcast_waits_for_each_zone_and_for_a_pause() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn broadcasts_that_are_a_day_late_are_dropped() -> Result<()> {
     let (mut shop, cli) = shop(setup().with_faults(), 3).await?;
-    // One has not started, and the other's members are waiting for their time.
+    // One broadcast has not started yet. The other has, but its members are waiting for their local time.
     run(&cli, 0, SEND).await?;
     let at = format!("--at {} --at-most 3", soon("UTC", 600)?);
     run(
@@ -194,7 +194,7 @@ async fn a_local_broadcast_reaches_each_address_once_however_many_batches_run_me
     )
     .await?;
     until_news(client, "both wait", |_, c| c.entered == 2).await?;
-    // Each enrolment leaves three marks, and a record keeps 32.
+    // Overflow the 32 batch markers that a customer record keeps. Each enrolment adds three.
     for n in 0..12 {
         let rules = "entry: [{ on: crm.invited }]\nstages: [{ stage: done, end: done }]";
         publish(client, &format!("journey: other{n}\n{rules}")).await?;

@@ -11,7 +11,7 @@ use sojourn_chaos_tests::mail::{MailRelay, Step};
 use sojourn_chaos_tests::process::Server;
 use sojourn_client::Client;
 
-/// The totals of `sent`, `opened`, `clicked` and `failed`, in the source and in the journey's report.
+/// The totals of `sent`, `opened`, `clicked` and `failed`, according to the `messages` source and to the journey's report.
 async fn totals(client: &Client) -> Result<([u64; 4], [u64; 4])> {
     let mut found = [0; 4];
     for (total, activity) in found
@@ -34,7 +34,7 @@ async fn expect_totals(client: &Client, expected: [u64; 4]) -> Result<()> {
     Ok(())
 }
 
-/// Continues after version 2 has been published and four emails have been sent, of which three were opened and two clicked.
+/// Expects that version 2 is live and that four emails have been sent, of which three were opened and two clicked.
 pub(super) async fn agrees_with_the_counts(
     server: &Server,
     relay: &MailRelay,
@@ -90,7 +90,7 @@ pub(super) async fn agrees_with_the_counts(
     for _ in 0..2 {
         http::post(&unsubscribe, &[], "List-Unsubscribe=One-Click").await?;
     }
-    // The counts cannot take back a failure that another shard counted before the merge.
+    // Do not compare the failures. The journey's report still includes Eve's, which another shard counted before the merge.
     let (found, counted) = totals(client).await?;
     ensure!(
         found == [5, 4, 3, 2] && counted[..3] == found[..3],
@@ -130,7 +130,7 @@ pub(super) async fn agrees_with_the_counts(
         "{value}"
     );
 
-    // The counts keep an erased customer's emails, and the source does not.
+    // An erased customer's emails disappear from the `messages` source, although the journey's counters keep them.
     run("customer erase id=zed --reason test").await?;
     let sent = email_events(client, "sent", "stage", None).await?;
     ensure!(sent == json!({ "placed": 4 }), "{sent}");

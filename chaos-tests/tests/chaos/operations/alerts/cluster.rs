@@ -1,4 +1,4 @@
-//! Alerts outlive their owner, and stay as they are while a shard cannot be counted.
+//! Alerts survive a failover, and neither fire nor resolve while a shard is unavailable.
 
 use super::{TRIAL, alert, is_resolved, next_check, paged, pager, run, tell};
 use crate::support::publish;
@@ -66,7 +66,8 @@ async fn a_shard_without_an_owner_neither_fires_nor_resolves_an_alert() -> Resul
     next_check(survivor, "skipped").await?;
     ensure!(survivor.client()?.alerts(true).await? == [fired]);
 
-    // One node stays away. Once it has been gone for the whole period, it cannot be hiding a signal.
+    // One node stays down. Once it has been down for the rule's whole period, it cannot have received the missing signal, so the
+    // alert can fire.
     cluster.again(lost[0]).await?;
     ensure!(alert(&client, 2, |_| true).await?.subject == "trial.started");
     ensure!(paged(&api, 2).await? == ["alert.fired 1", "alert.fired 2"]);

@@ -1,4 +1,4 @@
-//! Rules and recipients.
+//! Alert rules and recipients.
 
 use super::{TRIAL, alert, is_resolved, next_check, pager, run, tell};
 use crate::support::mailing::with_relay;

@@ -63,7 +63,7 @@ fn only_an_ellipsis_and_spacing_may_differ() {
     assert!(!matches("a … a", "a"));
 }
 
-/// Follows a guide in a directory that has only its `downloads`.
+/// Runs a guide's commands in a new directory that contains only the files in `downloads`.
 async fn follow(guide: &str, downloads: &[&str]) -> Result<Reader> {
     let guides = binary::workspace().join("docs/guides");
     let page = fs::read_to_string(guides.join(guide))?;
@@ -161,7 +161,7 @@ fn line_matches(shown: &str, line: &str) -> bool {
     })
 }
 
-/// A reader's two terminals: one with the server, and one in an empty directory.
+/// The environment of someone who follows a guide: a running server and an empty working directory.
 struct Reader {
     server: Child,
     url: String,

@@ -1,4 +1,4 @@
-//! A server with a relay, a provider's hook and two streams, and the ways to ask it about messages.
+//! A test server with a mail relay, an email provider's hook and two event streams, and helpers that query its messages.
 
 use super::super::{WITHIN, address, run, set, setup, shop};
 use crate::customers::merges::{link_identifiers, signal};
@@ -47,7 +47,7 @@ pub struct World {
     _sink: MockApi,
 }
 
-/// The sorted texts at a JSON pointer.
+/// Extracts the string at a JSON pointer from each row, and sorts the results.
 pub fn column<'a>(rows: impl IntoIterator<Item = &'a Value>, pointer: &str) -> Vec<String> {
     sorted(
         rows.into_iter()
@@ -61,7 +61,7 @@ pub fn sorted(texts: impl IntoIterator<Item = String>) -> Vec<String> {
     all
 }
 
-/// Waits until a reading is as expected.
+/// Polls `read` until it returns `expected`.
 pub async fn agrees(
     what: &str,
     expected: &[String],
@@ -168,7 +168,7 @@ impl World {
         .await
     }
 
-    /// Has a provider report on an address. `keys` are added to its hook's document.
+    /// Posts an email provider's report, such as a bounce, for member `n`. `keys` is extra YAML for the hook's definition.
     pub async fn report(&self, keys: &str, n: usize, why: &str) -> Result<()> {
         self.post(keys, json!({ "to": address(n), "why": why }))
             .await
@@ -203,7 +203,7 @@ impl World {
         Ok(())
     }
 
-    /// Has a recipient of the broadcast follow its link, or else unsubscribe.
+    /// Makes recipient `n` click the email's link if `clicks` is set, and unsubscribe otherwise.
     pub async fn react(&self, n: usize, clicks: bool) -> Result<()> {
         let (mails, site) = (self.shop.relay.got(), self.shop.server.http_address());
         let mail = mails
@@ -247,7 +247,7 @@ impl World {
         .await
     }
 
-    /// The first row of an emails card that has a label, by column.
+    /// Runs an `emails` card, and returns the row with this label, keyed by column name.
     pub async fn card(&self, label: &str) -> Result<Value> {
         let file = self.shop.server.scratch().join("mail.yaml");
         std::fs::write(
@@ -285,7 +285,7 @@ impl World {
         .map(drop)
     }
 
-    /// Merges a member into a customer with a stronger identifier.
+    /// Merges a member into a new customer whose identifier has a higher priority.
     pub async fn merge(&self, n: usize) -> Result<()> {
         let client = &self.shop.client;
         set(client, &format!("crm=m{n}"), json!({ "seats": 1 })).await?;
