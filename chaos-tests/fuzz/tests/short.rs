@@ -51,7 +51,7 @@ fn slip(bytes: &mut Vec<u8>, other: &[u8], dice: &mut SmallRng) {
 }
 
 #[test]
-fn every_target_takes_its_seeds_and_what_slips_make_of_them() {
+fn every_target_survives_its_seeds_and_their_mutations() {
     let mut dice = SmallRng::seed_from_u64(4);
     for (name, target) in sojourn_fuzz::TARGETS {
         let seeds = seeds(name);

@@ -21,13 +21,13 @@ const WITH_COMMANDS_LONG: [u64; 4] = [4, 17, 700111, 700294];
 
 #[test]
 #[ignore = "slow"]
-fn no_world_breaks_a_promise() -> Result<()> {
+fn regression_seeds_violate_no_invariant() -> Result<()> {
     no_list_breaks_a_promise(&KEPT)
 }
 
 #[test]
 #[ignore = "slow"]
-fn no_world_of_the_long_list_breaks_a_promise() -> Result<()> {
+fn older_regression_seeds_violate_no_invariant() -> Result<()> {
     no_list_breaks_a_promise(&KEPT_LONG)?;
     no_shards_break_a_promise(&KEPT_OF_SHARDS_LONG, &WITH_COMMANDS_LONG)
 }
@@ -46,7 +46,7 @@ fn as_found(plan: Plan) -> Plan {
 }
 
 #[test]
-fn a_world_loses_a_disk_and_restores_its_backups() -> Result<()> {
+fn a_simulation_loses_a_disk_and_restores_its_backups() -> Result<()> {
     let ended = simulation::run(&Plan {
         nodes: 4,
         moves: 0,
@@ -233,7 +233,7 @@ fn no_list_breaks_a_promise(seeds: &[u64]) -> Result<()> {
 
 #[test]
 #[ignore = "slow"]
-fn no_world_of_shards_breaks_a_promise() -> Result<()> {
+fn simulated_shards_violate_no_invariant() -> Result<()> {
     no_shards_break_a_promise(&KEPT_OF_SHARDS, &WITH_COMMANDS)
 }
 

@@ -37,7 +37,7 @@ async fn endpoint(client: &Client, name: &str, url: &str, first_ms: u32) -> Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_an_ended_run_owes_is_done_once_though_the_customer_entered_again() -> Result<()> {
+async fn an_ended_executions_webhook_is_delivered_once_after_reentry() -> Result<()> {
     let hook = Hook::listen(b"none").await?;
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;

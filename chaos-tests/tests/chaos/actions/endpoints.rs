@@ -61,7 +61,7 @@ async fn arrived(hook: &Hook, many: usize) -> Result<Vec<Got>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_waits_for_the_rate_keeps_its_order_and_outlives_a_kill() -> Result<()> {
+async fn rate_limited_webhooks_keep_their_order_across_a_crash() -> Result<()> {
     let rate = 20.0;
     let one_at_a_time = Endpoint {
         rate,
@@ -116,7 +116,7 @@ async fn what_waits_for_the_rate_keeps_its_order_and_outlives_a_kill() -> Result
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn more_than_the_queue_holds_waits_in_order_all_the_same() -> Result<()> {
+async fn webhooks_keep_their_order_when_the_queue_overflows() -> Result<()> {
     // At this rate, only the first webhook is sent, and the rest stay queued.
     let shut = Endpoint {
         rate: 0.001,
@@ -157,7 +157,7 @@ async fn more_than_the_queue_holds_waits_in_order_all_the_same() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_open_breaker_lets_one_try_and_waiting_is_no_attempt() -> Result<()> {
+async fn an_open_breaker_allows_one_probe_and_waiting_uses_no_attempts() -> Result<()> {
     let fragile = Endpoint {
         attempts: 100,
         backoff_first_ms: 1,
@@ -244,7 +244,7 @@ async fn an_open_breaker_lets_one_try_and_waiting_is_no_attempt() -> Result<()> 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_repaired_endpoint_gets_what_waited_at_once() -> Result<()> {
+async fn a_repaired_endpoint_gets_its_backlog_immediately() -> Result<()> {
     let fragile = Endpoint {
         attempts: 100,
         backoff_first_ms: 1,
@@ -283,7 +283,7 @@ async fn a_repaired_endpoint_gets_what_waited_at_once() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_wrong_rate_is_named() -> Result<()> {
+async fn an_invalid_rate_is_refused() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     for rate in [f64::NAN, f64::INFINITY, -1.0, 1e-9, 1e9] {
@@ -318,7 +318,7 @@ async fn a_wrong_rate_is_named() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_endpoint_that_is_used_stays_and_none_has_a_secret_in_its_address() -> Result<()> {
+async fn deleting_a_used_endpoint_and_secrets_in_urls_are_refused() -> Result<()> {
     let (_server, _hook, client) = begun(Setup::default(), Endpoint::default()).await?;
     let refused = client.delete_endpoint("hook", "story").await;
     let error = refused.err().context("it was deleted")?;

@@ -87,7 +87,7 @@ fn code<T: std::fmt::Debug>(answer: Result<T, sojourn_client::Error>) -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn killed_between_failure_and_retry_it_is_retried_under_its_key() -> Result<()> {
+async fn a_manual_retry_after_a_crash_keeps_the_idempotency_key() -> Result<()> {
     let (mut server, hook, client) = begun(SCORE, Setup::default()).await?;
     let (who, other) = (customer("ann"), customer("bob"));
     for one in [&who, &other] {
@@ -187,7 +187,7 @@ async fn killed_between_failure_and_retry_it_is_retried_under_its_key() -> Resul
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_skip_settles_it_and_the_journey_knows() -> Result<()> {
+async fn skipping_a_failed_action_lets_the_journey_continue() -> Result<()> {
     let (server, hook, client) = begun(SCORE, Setup::default()).await?;
     let who = customer("ann");
     send(&client, signal("a.start", &who, "s")).await?;
@@ -246,7 +246,7 @@ async fn a_skip_settles_it_and_the_journey_knows() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_ended_execution_keeps_what_failed_until_a_user_looks() -> Result<()> {
+async fn an_ended_execution_keeps_failed_actions_until_they_are_resolved() -> Result<()> {
     let (mut server, hook, client) = begun(GOODBYE, Setup::default().many_checkpoints()).await?;
     let (ann, bob) = (customer("ann"), customer("bob"));
     for who in [&ann, &bob] {

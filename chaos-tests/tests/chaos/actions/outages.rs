@@ -92,8 +92,7 @@ async fn a_busy_endpoint_uses_up_no_attempts() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_endpoint_that_is_gone_gets_nothing_until_it_is_put_again_also_after_a_restart()
--> Result<()> {
+async fn a_gone_endpoint_stays_disabled_across_restarts_until_it_is_saved() -> Result<()> {
     let (mut server, hook, client) = begun(once()).await?;
     hook.answer_next(&[410]);
     start(&client, "ann").await?;
@@ -138,7 +137,7 @@ async fn an_endpoint_that_is_gone_gets_nothing_until_it_is_put_again_also_after_
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_endpoint_that_asks_for_rest_gets_it() -> Result<()> {
+async fn retry_after_is_respected() -> Result<()> {
     let (_server, hook, client) = begun(once()).await?;
     hook.retry_after("300");
     hook.answer_next(&[503]);
@@ -154,7 +153,7 @@ async fn an_endpoint_that_asks_for_rest_gets_it() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_waits_for_the_next_attempt_is_sent_at_once_when_the_endpoint_is_put() -> Result<()> {
+async fn saving_an_endpoint_retries_its_pending_webhooks_immediately() -> Result<()> {
     let patient = Endpoint {
         attempts: 9,
         backoff_first_ms: HOUR,
@@ -176,7 +175,7 @@ async fn who_waits_for_the_next_attempt_is_sent_at_once_when_the_endpoint_is_put
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_secret_follows_another_without_a_gap() -> Result<()> {
+async fn a_signing_secret_can_be_rotated_without_downtime() -> Result<()> {
     let file = tempfile::NamedTempFile::new()?;
     let path = file.path().to_str().context("a path")?.to_owned();
     // These are "secrets" and "the new one" in Base64.

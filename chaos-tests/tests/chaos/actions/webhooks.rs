@@ -157,7 +157,7 @@ async fn a_delivery_that_fails_holds_up_no_other_round_and_no_other_visit() -> R
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn after_the_last_attempt_it_has_failed_and_the_journey_handles_it() -> Result<()> {
+async fn a_webhook_fails_after_its_last_attempt_and_the_journey_handles_it() -> Result<()> {
     let (_server, hook, client) = with_hook().await?;
     publish(&client, SCORE).await?;
     hook.answer_always(500);
@@ -223,7 +223,7 @@ stages:
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn killed_between_commit_and_act_it_is_delivered_all_the_same() -> Result<()> {
+async fn a_committed_webhook_is_delivered_after_a_crash() -> Result<()> {
     let (mut server, hook, client) = with_hook().await?;
     publish(&client, SCORE).await?;
     // Ann's webhook fails first, so that a retry is pending when the server is killed.
@@ -278,7 +278,7 @@ async fn killed_between_commit_and_act_it_is_delivered_all_the_same() -> Result<
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_unknown_endpoint_is_a_problem_with_its_place() -> Result<()> {
+async fn an_unknown_endpoint_is_reported_with_its_location() -> Result<()> {
     let (_server, _hook, client) = with_hook().await?;
     let text = SCORE.replace("to: scoring", "to: scorign");
     let error = match client.publish(&text, "story").await {

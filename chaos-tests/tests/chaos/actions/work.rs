@@ -46,7 +46,7 @@ async fn ask(client: &Client, who: &str, amount: u64) -> Result<()> {
 
 /// Calls finish while the worker is requesting more. A call lost in that race would be redelivered only after its one-hour lease.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_busy_worker_leaves_no_call_to_its_lease() -> Result<()> {
+async fn a_busy_worker_loses_no_calls() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, CHECK).await?;
@@ -68,7 +68,7 @@ async fn a_busy_worker_leaves_no_call_to_its_lease() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_program_answers_and_a_person_settles_what_it_leaves() -> Result<()> {
+async fn a_worker_handles_calls_and_a_person_completes_the_remaining_task() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, CHECK).await?;
@@ -192,8 +192,7 @@ fn done(call: &Call, points: u32) -> WorkRequest {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_call_that_is_not_answered_goes_to_another_and_its_late_result_counts_no_more()
--> Result<()> {
+async fn an_expired_call_is_reassigned_and_its_late_result_is_rejected() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, CHECK).await?;
@@ -235,7 +234,7 @@ async fn a_call_that_is_not_answered_goes_to_another_and_its_late_result_counts_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn workers_at_one_node_do_the_calls_of_all_while_owners_die() -> Result<()> {
+async fn workers_on_one_node_handle_all_calls_while_owners_crash() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     publish(&client, CHECK).await?;
@@ -301,7 +300,7 @@ async fn the_example_with_email_a_program_and_a_person_runs_with_one_command() -
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_worker_in_python_that_is_made_of_the_schemas_answers() -> Result<()> {
+async fn a_python_worker_generated_from_the_schemas_handles_calls() -> Result<()> {
     let Some(python) = std::env::var_os("SOJOURN_PYTHON") else {
         let why = "SOJOURN_PYTHON names no interpreter with grpcio-tools";
         crate::support::skipped("a worker in Python", why);

@@ -172,7 +172,7 @@ stages:
 ";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn those_behind_a_number_get_a_signal_once() -> Result<()> {
+async fn customers_selected_from_a_report_get_a_signal_once() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     publish(&client, SHOP).await?;

@@ -37,7 +37,7 @@ async fn wish(cluster: &Cluster, place: usize, wishes: Vec<Wish>) -> Result<(Cod
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn what_cannot_be_is_refused_with_the_reason() -> Result<()> {
+async fn invalid_cluster_commands_are_refused_with_a_reason() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let all: Vec<u64> = (0..3).map(|place| cluster.id(place)).collect();
     let before = cluster.view().await?;
@@ -236,7 +236,7 @@ async fn starts_with(client: &Client, name: &str) -> Result<(u32, u32)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn published_through_any_node_it_is_live_on_all() -> Result<()> {
+async fn a_journey_published_through_any_node_is_live_on_all() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let client = cluster.client()?;
     for version in 1..=3 {

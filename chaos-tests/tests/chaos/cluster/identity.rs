@@ -36,7 +36,7 @@ async fn waiting(addresses: Addresses, all: &[Addresses]) -> Result<Server> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_with_one_start_line_wait_for_init_and_begin_one_cluster() -> Result<()> {
+async fn identically_configured_nodes_wait_for_init_and_form_one_cluster() -> Result<()> {
     let all = [
         Addresses::fixed()?,
         Addresses::fixed()?,
@@ -94,7 +94,7 @@ async fn bootstrap_on_a_lost_disk_makes_no_second_cluster_in_any_order_of_starts
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_cluster_of_its_own_does_not_join_and_its_copy_does_not_run_beside_it() -> Result<()> {
+async fn a_separate_cluster_cannot_join_and_its_copy_cannot_run_alongside_it() -> Result<()> {
     let (living, mut mistaken) = (Server::start(small()).await?, Server::start(small()).await?);
     mistaken.stop().await?;
     let (own, mut copy) = (mistaken.addresses(), mistaken.copy()?);
@@ -108,7 +108,7 @@ async fn a_cluster_of_its_own_does_not_join_and_its_copy_does_not_run_beside_it(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn copies_are_refused_beside_the_living_and_where_they_do_not_fit_together() -> Result<()> {
+async fn copies_of_running_nodes_and_inconsistent_copies_are_refused() -> Result<()> {
     let mut cluster = Cluster::start(3, small()).await?;
     let client = cluster.client()?;
     publish(&client, JOURNEY).await?;
@@ -145,7 +145,7 @@ async fn copies_are_refused_beside_the_living_and_where_they_do_not_fit_together
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn nodes_find_together_after_all_addresses_have_changed() -> Result<()> {
+async fn nodes_reconnect_after_all_addresses_have_changed() -> Result<()> {
     let mut cluster = Cluster::start(3, small()).await?;
     publish(&cluster.client()?, JOURNEY).await?;
     let loading = load(cluster.client()?, "moved");

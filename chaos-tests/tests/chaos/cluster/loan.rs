@@ -16,7 +16,7 @@ const LOOK: Closeness = Closeness {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: the imports with a kill and a join check the same figures"]
-async fn three_nodes_give_what_a_plain_table_gives_and_all_again_are_duplicates() -> Result<()> {
+async fn three_nodes_match_the_oracle_and_deduplicate_a_second_import() -> Result<()> {
     let mut chance = chance("three nodes")?;
     let part = Part::synthetic(400)?;
     let mut cluster = Cluster::start(3, Setup::default()).await?;
@@ -62,7 +62,7 @@ async fn a_fourth_node_joining_in_the_middle_changes_no_figure() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn with_all_three_first_nodes_replaced_every_timeline_and_receipt_is_there() -> Result<()> {
+async fn replacing_every_node_keeps_all_timelines_and_receipts() -> Result<()> {
     let mut chance = chance("all three first nodes replaced")?;
     let part = Part::synthetic(300)?;
     let mut cluster = Cluster::start(3, Setup::default().many_checkpoints()).await?;

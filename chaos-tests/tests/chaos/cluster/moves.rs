@@ -12,7 +12,7 @@ use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_change_that_waits_for_a_node_says_so_and_can_be_given_up() -> Result<()> {
+async fn a_blocked_change_names_the_node_and_can_be_cancelled() -> Result<()> {
     let mut cluster = Cluster::start(3, Setup::default()).await?;
     let fourth = cluster.add().await?;
     cluster.whole(4).await?;
@@ -64,7 +64,7 @@ async fn a_change_that_waits_for_a_node_says_so_and_can_be_given_up() -> Result<
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn of_two_nodes_the_one_that_owns_the_catalog_is_removed() -> Result<()> {
+async fn the_catalog_owner_can_be_removed_from_a_two_node_cluster() -> Result<()> {
     let mut cluster = Cluster::start(2, Setup::default()).await?;
     let client = cluster.client()?;
     publish(&client, JOURNEY).await?;

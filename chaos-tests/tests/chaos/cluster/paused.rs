@@ -34,7 +34,7 @@ async fn unmoving(node: Channel, who: Identifier) -> Result<Option<Receipt>, Sta
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_stopped_node_is_left_in_time_and_tells_nothing_old() -> Result<()> {
+async fn clients_fail_over_from_a_frozen_node_and_it_serves_nothing_stale() -> Result<()> {
     let cluster = Cluster::start(3, Setup::default()).await?;
     let stopped = cluster.busiest().await?;
     let client = cluster.client()?;

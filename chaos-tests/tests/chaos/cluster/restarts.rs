@@ -80,7 +80,7 @@ async fn kills_and_standstills_under_load_lose_nothing_and_make_no_second_owner(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_node_that_lost_its_disk_comes_back_as_another() -> Result<()> {
+async fn a_node_that_lost_its_disk_rejoins_with_a_new_id() -> Result<()> {
     let mut chance = chance("a node that lost its disk")?;
     let manual = Setup::default().env("SOJOURN_CLUSTER__REPLACE_AFTER_SECONDS", "0");
     let mut cluster = Cluster::start(3, manual).await?;

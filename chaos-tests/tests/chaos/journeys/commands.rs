@@ -55,7 +55,7 @@ async fn actions(client: &Client, who: &Identifier) -> Result<Vec<String>> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_override_moves_for_the_visit_it_was_given_for_and_only_once() -> Result<()> {
+async fn an_override_applies_once_and_only_to_the_expected_visit() -> Result<()> {
     let (mut server, client) = begun(&["bare", "full"]).await?;
     let (bare, full) = (customer("bare"), customer("full"));
     let there = latest(&bare, "hand");
@@ -202,7 +202,7 @@ async fn while_held_signals_wait_and_are_released_in_order_over_a_kill() -> Resu
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn stopped_is_stopped_and_stays_so() -> Result<()> {
+async fn a_stopped_execution_stays_stopped() -> Result<()> {
     let (mut server, client) = begun(&["ann", "bob"]).await?;
     let (ann, bob) = (customer("ann"), customer("bob"));
     let there = latest(&ann, "hand");

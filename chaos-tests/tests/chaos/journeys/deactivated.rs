@@ -163,7 +163,7 @@ async fn dropped_activity_restarts_idle(server: &Server, client: &Client) -> Res
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn draining_finishes_those_inside_and_takes_no_others() -> Result<()> {
+async fn draining_finishes_active_executions_and_refuses_new_ones() -> Result<()> {
     let (mut server, client) = begun(&["ann"]).await?;
     let ann = customer("ann");
     client

@@ -191,7 +191,7 @@ async fn refused(client: &Client, text: &str, line: u32, says: &str) -> Result<(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_is_refused_with_its_place_while_the_server_goes_on() -> Result<()> {
+async fn invalid_journeys_are_refused_with_a_location_and_signals_continue() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let good = format!("{AROUND}  - stage: x\n    transitions: [{{ to: x, on: c.d }}]\n")
@@ -237,7 +237,7 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_circle_is_warned_of_and_stops_with_an_incident() -> Result<()> {
+async fn an_infinite_loop_gets_a_warning_and_stops_with_an_incident() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client: Client = server.client()?;
     let published = client.publish(CIRCLE, "story").await?;

@@ -176,7 +176,7 @@ async fn every_kind_of_timer_survives_a_kill_between_arming_and_firing() -> Resu
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn timers_that_came_due_while_it_was_down_fire_late_and_all_of_them() -> Result<()> {
+async fn all_timers_that_became_due_during_downtime_fire() -> Result<()> {
     let mut server = started().await?;
     let client = server.client()?;
     let many: Vec<_> = (0..scaled(300))

@@ -12,7 +12,7 @@ use sojourn_client::wire::condition::State;
 use sojourn_client::{Identifier, Read, Signal};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_loan_in_offer_sent_knows_its_four_ways_out() -> Result<()> {
+async fn why_lists_the_four_transitions_from_offer_sent() -> Result<()> {
     let mut server = Server::start(Setup::default()).await?;
     let client = server.client()?;
     let text = std::fs::read_to_string(binary::workspace().join("examples/loan/journey.yaml"))?;

@@ -224,7 +224,7 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_reads_follows_links_or_wants_no_more_says_so_to_the_journey() -> Result<()> {
+async fn opens_clicks_and_unsubscribes_reach_the_journey() -> Result<()> {
     let relay = MailRelay::listen(0).await?;
     let setup = Setup::default()
         .env("SOJOURN_EMAIL__RELAY", &relay.url())

@@ -86,7 +86,7 @@ async fn a_second_server_on_the_same_folder_is_refused() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_still_starts_is_alive_and_stops_when_asked() -> Result<()> {
+async fn a_starting_node_is_alive_and_can_be_stopped() -> Result<()> {
     let mut addresses = Addresses::free();
     // Choose the port in advance, because the server prints its addresses only after it has started.
     addresses.http = std::net::TcpListener::bind(addresses.http)?.local_addr()?;

@@ -31,7 +31,7 @@ async fn has_expired(client: &Client) -> Result<bool> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ended_executions_go_everywhere_and_their_customer_comes_back_as_known() -> Result<()> {
+async fn ended_executions_expire_everywhere_but_their_customer_is_remembered() -> Result<()> {
     let setup = Setup {
         shards: 1,
         ..Setup::default()

@@ -27,7 +27,7 @@ fn example(name: &str) -> Result<String> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_shops_mailers_and_forms_send_becomes_signals_of_one_customer() -> Result<()> {
+async fn hooks_from_shops_mailers_and_forms_reach_one_customer() -> Result<()> {
     let setup = Setup::default()
         .env("PAY_SECRET", "of the shop")
         .env("MAIL_SECRET", "whsec_b2YgdGhlIG1haWxlcg==");

@@ -190,7 +190,7 @@ async fn references_tokens_and_commands_are_checked_like_signals() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_http_port_takes_calls_too_and_the_peer_port_says_that_it_is_another() -> Result<()> {
+async fn the_http_port_accepts_calls_and_the_peer_port_identifies_itself() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let addresses = server.addresses();
     let list = |port| -> Result<_> {

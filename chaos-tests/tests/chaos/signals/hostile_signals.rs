@@ -148,7 +148,7 @@ fn broken_signal() -> Vec<u8> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn bytes_that_are_no_message_are_answered_with_their_field() -> Result<()> {
+async fn undecodable_messages_get_an_error_that_names_the_field() -> Result<()> {
     let (mut server, client, channel) = begun().await?;
     let before = figures(&client, "steps").await?;
     let send = "/sojourn.v1.Signals/Send";
@@ -195,7 +195,7 @@ async fn bytes_that_are_no_message_are_answered_with_their_field() -> Result<()>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_stream_answers_bad_ones_by_their_own_ack_and_goes_on() -> Result<()> {
+async fn a_stream_rejects_invalid_signals_individually_and_continues() -> Result<()> {
     let (mut server, client, channel) = begun().await?;
     let cases = cases();
     let mut messages: Vec<Bytes> = Vec::new();

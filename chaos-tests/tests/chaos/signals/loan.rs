@@ -68,8 +68,7 @@ async fn check_simulation(file: &Path, file_order: bool, expected: &Expected) ->
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_twentieth_of_the_applications_of_the_bank_gives_what_a_plain_table_gives() -> Result<()>
-{
+async fn a_sample_of_the_bank_log_matches_the_oracle() -> Result<()> {
     if data::find_loan_file()?.is_none() {
         skipped("the import of the bank's file", NO_FILE);
         return Ok(());
@@ -81,7 +80,7 @@ async fn a_twentieth_of_the_applications_of_the_bank_gives_what_a_plain_table_gi
 
 #[ignore = "slow"]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_simulation_of_the_whole_file_of_the_bank_gives_the_same() -> Result<()> {
+async fn simulating_the_whole_bank_log_matches_the_oracle() -> Result<()> {
     let Some(file) = data::find_loan_file()? else {
         skipped("the simulation of the bank's file", NO_FILE);
         return Ok(());
@@ -91,7 +90,7 @@ async fn a_simulation_of_the_whole_file_of_the_bank_gives_the_same() -> Result<(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn an_import_gives_what_a_plain_table_gives() -> Result<()> {
+async fn an_import_matches_the_oracle() -> Result<()> {
     let part = Part::synthetic(500)?;
     check_import(&part.file, &part.expected).await
 }
@@ -113,7 +112,7 @@ async fn rows_that_run_backwards_are_imported_by_time_as_they_are_simulated() ->
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn a_simulation_gives_what_a_plain_table_gives_in_either_order() -> Result<()> {
+async fn a_simulation_matches_the_oracle_in_either_order() -> Result<()> {
     let mut chance = chance("simulations")?;
     for _ in 0..scaled(2) {
         let log = synthetic::log(chance.random(), 1_000);
@@ -157,7 +156,7 @@ fn somewhere(chance: &mut impl RngExt, rows: &[Row]) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn killed_twice_under_an_import_that_goes_on_the_figures_are_exact() -> Result<()> {
+async fn an_import_is_exact_despite_two_server_crashes() -> Result<()> {
     let mut chance = chance("killed twice under an import")?;
     let part = Part::synthetic(600)?;
     let (rows, file, expected) = (&part.rows, &part.file, &part.expected);
@@ -178,7 +177,7 @@ async fn killed_twice_under_an_import_that_goes_on_the_figures_are_exact() -> Re
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn killed_twice_and_resumed_by_hand_the_figures_are_exact() -> Result<()> {
+async fn an_import_is_exact_after_being_resumed_twice() -> Result<()> {
     let mut chance = chance("killed twice and resumed")?;
     let part = Part::synthetic(600)?;
     let (rows, file, expected) = (&part.rows, &part.file, &part.expected);

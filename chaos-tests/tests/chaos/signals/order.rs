@@ -139,7 +139,7 @@ async fn terminal(client: Client, who: Identifier, many: usize) -> Result<Vec<Re
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
-async fn terminals_of_different_customers_do_not_disturb_one_another() -> Result<()> {
+async fn concurrent_senders_keep_each_customers_order() -> Result<()> {
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
     publish(&server.client()?, JOURNEY).await?;
     let many = 150;

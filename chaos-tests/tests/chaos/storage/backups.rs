@@ -132,8 +132,7 @@ stages:
 "#;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_restored_cluster_stands_still_and_then_sends_what_fell_between_the_marks() -> Result<()>
-{
+async fn a_restored_cluster_is_suspended_and_then_resends_signals_between_shards() -> Result<()> {
     let old = Server::start(Setup {
         shards: 2,
         faults: true,
@@ -212,7 +211,7 @@ async fn a_restored_cluster_stands_still_and_then_sends_what_fell_between_the_ma
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn damage_is_named_and_nothing_of_it_is_restored() -> Result<()> {
+async fn a_damaged_backup_is_reported_and_not_restored() -> Result<()> {
     let server = Server::start(Setup::default()).await?;
     let (cli, place) = (server.commands(), place(&server));
     publish(&server.client()?, JOURNEY).await?;
@@ -266,8 +265,7 @@ async fn damage_is_named_and_nothing_of_it_is_restored() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn old_backups_go_but_not_what_others_need_and_a_rewound_cluster_begins_again() -> Result<()>
-{
+async fn pruning_keeps_needed_files_and_a_rewound_cluster_gets_a_full_backup() -> Result<()> {
     let mut server = Server::start(Setup {
         shards: 1,
         ..Setup::default()
@@ -309,7 +307,7 @@ async fn old_backups_go_but_not_what_others_need_and_a_rewound_cluster_begins_ag
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bucket_serves_as_a_folder_does() -> Result<()> {
+async fn backups_work_in_a_bucket() -> Result<()> {
     let Some(rclone) = std::env::var_os("SOJOURN_RCLONE") else {
         crate::support::skipped(
             "backups in a bucket",
@@ -365,7 +363,7 @@ async fn a_bucket_serves_as_a_folder_does() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn planned_backups_are_made_and_their_failure_is_a_problem() -> Result<()> {
+async fn scheduled_backups_run_and_their_failures_are_reported() -> Result<()> {
     let folder = tempfile::tempdir()?;
     let place = folder.path().join("backups").display().to_string();
     std::fs::write(&place, "a file is in the way")?;

@@ -158,7 +158,7 @@ async fn settled(client: &Client) -> Result<sojourn_chaos_tests::invariants::Fig
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn killed_under_load_every_acknowledged_signal_is_there_once() -> Result<()> {
+async fn acknowledged_signals_survive_crashes_under_load_exactly_once() -> Result<()> {
     let mut chance = chance("killed under load")?;
     let customers: Vec<_> = (0..30).map(|n| customer(&format!("c{n}"))).collect();
     let mut server = Server::start(Setup::default().many_checkpoints()).await?;
