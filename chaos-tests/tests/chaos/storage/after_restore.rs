@@ -1,4 +1,4 @@
-//! After a restore: `begin-restored --hold`, carrying forward what was stopped after the backup, and the old cluster's backups.
+//! After a restore: `begin-restored --hold`, carrying forward later pauses and revocations, and the old cluster's backups.
 
 use crate::consent::restores::{backup, logged};
 use crate::journeys::batches::words;
