@@ -64,7 +64,8 @@ struct Composed {
 }
 
 impl Composed {
-    /// The timeline's text for the message once it has been accepted, and the details for its record.
+    /// Returns the timeline text for a message that the relay has accepted with `reply`, and the details for the message
+    /// record.
     fn accepted(self, reply: String) -> (String, Delivery) {
         match self.omitted.first() {
             Some(warning) => (format!("{reply}; {warning}"), self.delivery),
@@ -99,7 +100,7 @@ pub(crate) fn uses_template(action: &Action, name: &str) -> bool {
         && template_of(action).is_some_and(|own| stored_name(&own.to_text()) == name)
 }
 
-/// Whether an email that failed with this error bounced, as opposed to failing for a reason of the sender's.
+/// Whether an email that failed with this error bounced, as opposed to failing because of the relay or the message itself.
 pub(crate) fn is_bounce(action: &Action, error: &str) -> bool {
     recipient(action).is_none_or(|to| {
         let fault = smtp::recorded_fault(error, &to);
@@ -124,7 +125,8 @@ pub(super) async fn run(
     let Some(relay) = current_relay() else {
         return skipped();
     };
-    // A malformed key or `reply_to` is the journey's mistake. Only a malformed recipient is a bounce.
+    // An invalid recipient counts as a hard bounce. Any other invalid field, such as `reply_to`, is a mistake in the journey
+    // and only fails the action.
     let action = match EmailAction::read(&attempt.action) {
         Ok(action) => action,
         Err(error) if recipient(&attempt.action).is_some() => {
@@ -169,7 +171,8 @@ pub(super) async fn run(
     }
 }
 
-/// Returns the relay's reply, or the result to record for a message that was not offered to it.
+/// Checks, composes and sends the email. The outer error is an SMTP failure. The inner error is the result to record if a check
+/// or a rendering error stopped the email before it was transferred.
 async fn deliver(
     context: &ActionContext,
     attempt: &Attempt,
@@ -206,7 +209,7 @@ async fn deliver(
     }
 }
 
-/// A message as the inbox keeps it.
+/// Converts a composed message for the in-memory inbox.
 fn collected(attempt: &Attempt, message: &Composed) -> InboxMessage {
     let (customer, key) = (&attempt.customer, &attempt.key);
     InboxMessage {

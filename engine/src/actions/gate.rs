@@ -72,8 +72,9 @@ pub trait Authority: Send + Sync {
     ) -> BoxFuture<'a, Result<(), String>>;
 }
 
-/// The audience of a pending action, whether it may go out and to which address, as far as this node's memory can tell.
-/// `is_swept` returns whether the shard has finished the sweep for a fingerprint of the definitions.
+/// Checks a pending action using only this node's memory. Returns whom it is for, whether it may be sent, and any new address.
+/// Given a fingerprint of the audience definitions, `is_swept` says whether the shard has finished recomputing memberships for
+/// them.
 pub fn screen(
     context: &ActionContext,
     view: &View,
@@ -89,7 +90,8 @@ pub fn screen(
         let paused = Standing::Paused("paused: the workspace has been deleted");
         return Screened::new(Audience::System, paused);
     }
-    // A view that does not have the journey yet may not know that its workspace is a sandbox either.
+    // Pause outgoing actions until this node's catalog view has the journey. A view that old may not know that the workspace is
+    // a sandbox, and would send for real.
     let is_known = space.is_some_and(|space| space.journeys.contains_key(&execution.journey));
     if owed.action.kind.is_outgoing() && !is_known {
         let paused = Standing::Paused("paused: this node does not have the journey yet");
@@ -118,7 +120,7 @@ pub fn screen(
     screen.of(owed)
 }
 
-/// An attempt at an email with the customer's current address, if that is no longer the one in the action.
+/// Returns a copy of an email attempt with the customer's current address; `None` if the address has not changed.
 pub(super) fn readdressed(context: &ActionContext, attempt: &Attempt) -> Option<Attempt> {
     let to = screen_known(context, attempt, &attempt.snapshot()?)?.readdressed?;
     let mut readdressed = attempt.clone();
@@ -314,7 +316,7 @@ pub fn release(context: &ActionContext, attempt: &Attempt) {
     context.contacts.release(attempt);
 }
 
-/// Whom an attempt is for; `None` if its execution no longer exists.
+/// Whom an attempt is for, such as the customer or staff; `None` if its execution no longer exists.
 pub(super) fn audience(context: &ActionContext, attempt: &Attempt) -> Option<Audience> {
     Some(screen_known(context, attempt, &attempt.snapshot()?)?.audience)
 }
@@ -366,9 +368,10 @@ fn screen_attempt(
         _ if screened.readdressed.is_some() => {
             Err(postpone("the customer's address has just changed"))
         }
-        // The order of messages was checked when the attempt began.
+        // `Queued` (behind an earlier message) is ignored here, because the scheduler checked the order before it started this
+        // attempt.
         Standing::Wanted | Standing::Queued => Ok((screened.audience, known.customer)),
-        // The scheduler makes no further attempt while the hold lasts.
+        // The short delay causes no busy loop, because the scheduler starts no further attempt while the pause lasts.
         Standing::Paused(why) => Err(AttemptResult::Deferred {
             error: why.to_owned(),
             next: clock::wall().plus(RETRY_CHECK),
@@ -391,7 +394,7 @@ fn refused(objection: &Objection, audience: Audience) -> AttemptResult {
         }
     };
     match audience {
-        // A notification that staff never get must not go unnoticed, so it becomes an incident.
+        // Fail rather than skip a message to staff, so that an incident shows that they were never notified.
         Audience::Staff => AttemptResult::Failed { error: reason },
         _ => AttemptResult::Skipped { reason },
     }

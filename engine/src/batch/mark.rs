@@ -1,5 +1,5 @@
-//! The marks that batches leave in a customer's record. Unlike receipts, they follow the executions through a merge and
-//! do not expire with the deduplication window.
+//! Marks record in a customer's record that a batch has processed them, so that it never does so twice. Unlike receipts, they
+//! follow the executions through a merge and do not expire with the deduplication window.
 //!
 //! A mark has the batch's number in its high 28 bits, so that the oldest sort first. A hash of its subject and the outcome
 //! follow. Marks are stored, so this layout must not change.
@@ -43,7 +43,8 @@ impl Subject {
         self.0 | index.map_or(OUTCOME_MASK, |index| index as u64)
     }
 
-    /// The mark of an execution that received the signal which was sent for another of its customer's executions.
+    /// The mark for an execution that the batch affected indirectly, for example through a signal sent for another of the
+    /// customer's executions.
     pub fn reached(self) -> u64 {
         self.0 | OUTCOME_MASK
     }

@@ -14,7 +14,7 @@ use sojourn_proto::v1::BatchOutcome;
 use std::collections::BTreeSet;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The lowest bits of an address's hash in a review, if nobody may get the email at that address.
+/// Set in the two flag bits of an [`address_hash`] if nobody may get the email at that address.
 pub const BARRED: u64 = 0b11;
 
 /// Whether a broadcast goes to each address once.
@@ -23,13 +23,14 @@ pub fn is_once_per_address(broadcast: &CatalogBroadcast) -> bool {
     content.is_some_and(|content| content.once_per_address)
 }
 
-/// The hash of a customer's address, if it is valid. Reviews set its lowest bit for members who would get no email.
+/// The hash of a customer's email address, if it is valid. The two lowest bits are left free for flags: a broadcast's
+/// review sets the lowest for members who would get no email.
 pub fn address_hash(customer: &Customer) -> Option<u64> {
     email_address(customer).map(|address| xxh3_64(address.as_bytes()) << 2)
 }
 
-/// The subject of a customer's current address, if the broadcast goes to each address once. It is marked as done for the
-/// member who gets the email.
+/// The [`Subject`] of the batch mark for a customer's current address, if the broadcast goes to each address once. The
+/// member who gets the email has it marked as done.
 pub(crate) fn subject(broadcast: &CatalogBroadcast, customer: &Customer) -> Option<Subject> {
     let address = is_once_per_address(broadcast).then(|| address_hash(customer))??;
     Some(Subject::hashed(broadcast.batch, address))
@@ -57,8 +58,8 @@ pub(super) fn has_entered(broadcast: &CatalogBroadcast, customer: &Customer) -> 
         || customer.archived(broadcast.batch, &journey).is_some()
 }
 
-/// Whether an audience looks for customers who missed a broadcast, or did not react to it, and this customer entered that
-/// broadcast. Only their record then shows what their address received.
+/// Whether an audience selects people who missed or ignored an earlier broadcast, with `!happened(…)`, and this customer
+/// entered that broadcast. Other customers with the same address would otherwise seem to have missed it.
 pub(super) fn follows_up(space: &WorkspaceView, audience: &str, customer: &Customer) -> bool {
     let source = space
         .audiences
@@ -127,7 +128,7 @@ pub fn surplus(mut addresses: Vec<u64>) -> usize {
         .sum()
 }
 
-/// Why a record must not enter with its current address.
+/// Why a record must not enter the broadcast: another record was chosen for its address, or its address has changed since.
 pub(crate) fn exclusion(
     choices: &BTreeSet<u64>,
     record: u64,

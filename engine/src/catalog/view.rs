@@ -40,7 +40,7 @@ pub struct View {
     pub suspended: bool,
     /// The period from the backup to the end of the hold, if the cluster was restored with a hold and has been released.
     pub restore_gap: Option<(Time, Time)>,
-    /// The rules with which the definitions were compiled.
+    /// Whether the definitions were compiled with the earlier or the current rules for interpreting values.
     pub rules: Rules,
     /// Pauses of outgoing messages.
     pub sending: SendingPauses,
@@ -50,7 +50,6 @@ pub struct View {
     pub workspaces: BTreeMap<String, WorkspaceView>,
     /// This node's quota meters, which each view passes on to the next.
     pub meters: Arc<Meters>,
-    /// The records of batches.
     pub batches: Batches,
     /// The unfinished batches that this build can read, by number.
     pub selections: BTreeMap<u64, Arc<Selection>>,
@@ -213,7 +212,6 @@ impl View {
             .ok()
     }
 
-    /// Whether a workspace is a sandbox.
     pub fn is_sandbox(&self, workspace: &str) -> bool {
         self.workspace(workspace).is_some_and(|space| space.sandbox)
     }

@@ -24,7 +24,7 @@ use std::sync::Arc;
 /// Gmail shows about this many bytes of HTML, and hides the rest behind a link.
 const CLIPPED_BYTES: usize = 102_000;
 
-/// The keys of an `email` action.
+/// The parsed fields of an `email` action.
 pub(super) struct EmailAction {
     to: Mailbox,
     reply_to: Option<Mailbox>,
@@ -33,13 +33,13 @@ pub(super) struct EmailAction {
     html: Option<String>,
     template: Option<String>,
     with: BTreeMap<String, Value>,
-    /// The round of the repeat or reminder that sends it.
+    /// Which repetition sends the email, if it comes from a repeat or a reminder.
     round: Option<u32>,
-    /// The move that an email of `on_move` reports.
+    /// The stage change that triggered the email, if it comes from `on_move`.
     moved: Option<Value>,
 }
 
-/// What a message says, before its links are finished.
+/// A rendered message, before its unsubscribe and tracking links are filled in.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Content {
     pub subject: String,
@@ -54,7 +54,7 @@ pub(super) struct Content {
     pub omitted: Vec<String>,
     /// Warnings that only concern the author, such as about empty values.
     pub advice: Vec<String>,
-    /// The revision of the template, and its language if that is known.
+    /// The revision of the template that was rendered.
     pub revision: u64,
     pub language: String,
 }
@@ -293,7 +293,7 @@ impl Content {
         warnings
     }
 
-    /// The message as its reader sees it. With `tracking`, clicks and opens are counted.
+    /// Builds the final email by adding its addresses and filling in its links. With `tracking`, clicks and opens are counted.
     pub fn into_email(
         self,
         header: Header,
@@ -346,7 +346,8 @@ pub(super) fn encode(email: v1::Email, id: &str, return_path: &Address) -> Resul
     let mut message = Message::builder()
         .envelope(envelope.map_err(|error| error.to_string())?)
         .message_id(Some(format!("<{id}@{}>", from.email.domain())))
-        // The builder parses this header again and would refuse `_` in its domain, so the sender is filled in afterwards.
+        // Use a placeholder, and set the real sender after building. lettre's builder parses this header again, and would
+        // reject `_` in the domain.
         .raw_header(header("From", "sender@invalid"))
         .raw_header(address_header::<header::To>(to))
         .raw_header(subject_header(&email.subject))
@@ -431,13 +432,14 @@ fn named_mailbox(name: &str, email: &str) -> Option<Mailbox> {
     Some(Mailbox::new(name, bare_address(email)?))
 }
 
-/// Whether the text before the last address holds another recipient. Taking that for a name would drop them silently.
+/// Whether an apparent display name contains another address, as in `a@x.org, Bob <b@x.org>`. Treating that as a name would
+/// silently drop the first recipient.
 fn is_address_list(name: &str) -> bool {
     let after_at = name.split_once('@');
     after_at.is_some_and(|(_, rest)| rest.contains([',', ';', '>']))
 }
 
-/// The content of a text that is one quoted string.
+/// Removes the quotes and backslash escapes from `text`; `None` unless it is exactly one quoted string.
 pub(super) fn unquote(text: &str) -> Option<String> {
     let mut characters = text.strip_prefix('"')?.strip_suffix('"')?.chars();
     let mut content = String::new();

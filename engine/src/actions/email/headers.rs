@@ -31,7 +31,8 @@ pub(super) fn header(name: &'static str, value: &str) -> HeaderValue {
     HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
 }
 
-/// Decodes the encoded words (RFC 2047) that a rendered subject has from its author's `source`. Those in values stay text.
+/// Decodes the RFC 2047 encoded words that the author wrote in `source`. Encoded words that come from template values stay
+/// literal.
 pub(super) fn decode_authored(subject: &str, source: &str) -> String {
     let decode = |word: &str| {
         let line = format!("Subject: {word}");
@@ -55,8 +56,9 @@ pub(super) fn decode_authored(subject: &str, source: &str) -> String {
     text
 }
 
-/// lettre leaves ASCII as it is, so clients would decode a value such as `=?utf-8?q?hidden?=`. Such a subject is encoded
-/// whole. In display names, lettre already encodes these characters.
+/// Builds the `Subject` header. lettre does not encode ASCII, so mail clients would decode a literal `=?utf-8?q?hidden?=` in a
+/// customer's value. A subject that contains `=?` is therefore encoded whole. In display names, lettre already encodes these
+/// characters.
 pub(super) fn subject_header(subject: &str) -> HeaderValue {
     if !subject.contains("=?") {
         return header("Subject", subject);

@@ -56,7 +56,7 @@ pub struct Template {
     body: template::Template,
     format: Format,
     has_more_headers: bool,
-    /// A warning about a header line below the subject.
+    /// A warning if a line such as `From:` follows the subject, where it is treated as part of the body.
     misplaced: Option<String>,
 }
 
@@ -64,7 +64,7 @@ pub struct Template {
 pub(super) enum Language {
     /// The template's name or `Language` line gives the language, which also determines how values are formatted.
     Declared(String),
-    /// The language of the journey or workspace.
+    /// The template declares no language, so it is assumed to be in the language of the journey or workspace.
     Assumed(String),
     Unknown,
 }
@@ -162,7 +162,8 @@ impl Template {
         let missing = distinct(values.missing.into_iter());
         let empty = values.empty.iter();
         let empty = empty.map(|name| format!("{name} is empty: {}", fallback_advice(name)));
-        // A missing value in a link is reported once, as missing.
+        // A missing value can also cause its link to be left out. Drop the warnings about links in that case, so that one
+        // mistake is not reported twice.
         let omitted = values.omitted.into_iter().filter(|_| missing.is_empty());
         Ok(Content {
             subject,
@@ -253,7 +254,7 @@ impl Values<'_> {
     }
 }
 
-/// Each marker of a text, with its value.
+/// Pairs each marker (the placeholder for a template value) in `marked` with the text that it stands for.
 fn markers(marked: &Marked) -> impl Iterator<Item = (&str, String)> {
     marked.text.split_inclusive(CLOSE).filter_map(|piece| {
         let marker = &piece[piece.rfind(OPEN)?..];
@@ -276,7 +277,7 @@ pub fn missing_layout(name: &str) -> String {
     format!("layout `{name}` does not exist: create it with `sojourn template put {name} FILE`")
 }
 
-/// How to give a value a fallback.
+/// Advice that shows the author how to give the value `name` a default.
 pub(super) fn fallback_advice(name: &str) -> String {
     format!("add a default, as in {{{{ {name} | default: \"…\" }}}}")
 }

@@ -1,6 +1,7 @@
-//! Takes messages through the gate without sending or reserving anything, for reviews and `customer show`.
+//! Predicts the outcome of the checks before sending, without sending or reserving anything. The review before a broadcast or
+//! enrolment uses this, as does `customer show`.
 //!
-//! It uses this node's copy of the suppression list. Its methods may read history, so they block.
+//! Predictions use this node's copy of the suppression list. They may read history, so they block.
 
 use super::{Audience, inquiry_of};
 use crate::actions::attempt::ActionContext;
@@ -24,7 +25,7 @@ use sojourn_journey::time::Time;
 use sojourn_proto::v1::SuppressionReason;
 use std::sync::Arc;
 
-/// When a message would leave, or why it would not.
+/// When a message would be sent, or why it would not be.
 pub type Prediction = Result<Time, Refusal>;
 
 /// Why a message would not be sent.
@@ -36,7 +37,7 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// The code whose reasons are error messages, which may differ for each customer.
+    /// The code for a message that would fail to render. Its reason is an error message, which may differ for each customer.
     pub const UNRENDERABLE: &'static str = "unrenderable";
 
     pub fn new(code: &'static str, reason: impl Into<String>) -> Refusal {
@@ -79,11 +80,11 @@ pub struct Forecast<'a> {
     pub workspace: &'a str,
     /// The stored record, unless the customer is new.
     pub record: Option<&'a CustomerState>,
-    /// The customer as the messages would find them.
+    /// The customer's state at the time the messages would be sent.
     pub customer: &'a Customer,
     /// When the messages are due.
     pub at: Time,
-    /// The time after which they would no longer be sent.
+    /// The time after which the messages would be too late to send.
     pub deadline: Option<Time>,
 }
 
@@ -99,7 +100,7 @@ impl Forecast<'_> {
         email_address(self.customer)
     }
 
-    /// Predicts an email that is not required and has no topic, whatever it says.
+    /// Predicts the outcome for a generic email: one without `required` or a topic, whose content is not checked.
     ///
     /// # Errors
     /// The customer's history cannot be read.
@@ -217,7 +218,7 @@ impl Forecast<'_> {
         self.check(&inquiry, is_email, needs_address)
     }
 
-    /// The checks that depend on neither the time nor the text.
+    /// Checks consent, the address and the relay, none of which depend on the message's time or content.
     fn check(
         &self,
         inquiry: &Inquiry<'_>,

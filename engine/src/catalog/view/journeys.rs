@@ -84,7 +84,7 @@ pub(super) fn compile(
     (time_zone, locale): &(String, String),
     version: &stored::CatalogVersion,
 ) -> Result<Arc<Compiled>, String> {
-    // Endpoints and templates were checked when the version was published.
+    // `Known` lists no endpoints or templates, because references to them were checked when the version was published.
     let known = Known {
         syntax: match version.liquid {
             true => Syntax::Liquid,

@@ -70,8 +70,8 @@ impl WorkspaceView {
         &self.unreadable
     }
 
-    /// A journey that fails to compile and may need this signal. Its text must mention the signal's type, unless no other
-    /// journey has `matched` the signal.
+    /// Finds a journey that this build cannot compile, and that may need a signal of type `kind`. If another journey has
+    /// `matched` the signal, only journeys whose text mentions the type count.
     pub fn unreadable_for(&self, kind: &str, matched: bool) -> Option<&Arc<JourneyView>> {
         let mentions =
             |journey: &JourneyView| journey.open_versions().any(|v| v.text.contains(kind));
