@@ -244,7 +244,7 @@ async fn a_broadcast_skips_unconfirmed_addresses_also_after_an_erasure_and_a_res
 
 const PITCH: &str = r#"
 journey: pitch
-entry: [{ joins: curious }]
+entry: [{ joins: curious, per_day: 10 }]
 stages:
   - stage: pitched
     enter:

@@ -58,7 +58,7 @@ async fn a_repeat_after_midnight_raises_no_second_signal() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_report_about_another_senders_email_only_suppresses_the_address() -> Result<()> {
-    let mut world = World::start().await?;
+    let world = World::start().await?;
     world.add(0).await?;
     world.welcome(0).await?;
     for id in ["invoice.7", "0123456789abcdef0123456789abcdef"] {
