@@ -136,7 +136,9 @@ fn signal(
         moment,
         &is_full,
     );
-    plan.parts.retain(|part| delivery.reaches(part));
+    if delivery.only.is_some() {
+        plan.parts.retain(|part| delivery.reaches(part));
+    }
     let mut changes = Changes::new(plan.customer, moment);
     changes.change = plan.change;
     if plan.meets_hold || !changes.customer.waiting.is_empty() {
@@ -287,15 +289,16 @@ impl Turn {
     /// The next execution to ask. They are asked one at a time, so that each sees the split groups that earlier ones
     /// assigned.
     pub fn next_question(&mut self) -> Option<Question> {
-        let parts = &mut self.changes.parts;
-        let planned = self.planned.find_map(|part| Question::of(part, parts));
-        planned.or_else(|| {
-            self.is_touching = true;
-            Some(Question {
-                execution: self.touched.next()?,
-                start: None,
-                touched: true,
-            })
+        for part in &mut self.planned {
+            if let Some(question) = Question::of(part, &mut self.changes.parts) {
+                return Some(question);
+            }
+        }
+        self.is_touching = true;
+        Some(Question {
+            execution: self.touched.next()?,
+            start: None,
+            touched: true,
         })
     }
 

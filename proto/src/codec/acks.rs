@@ -4,17 +4,20 @@
 use super::Writer;
 use crate::v1::{Ack, ItemResult, Receipt, ReceiptPart, StreamResponse, item_result};
 
+/// Most receipts fit in this many bytes, apart from their parts.
+const RECEIPT_BYTES: usize = 192;
+/// Most parts fit in this many bytes.
+const PART_BYTES: usize = 80;
+
 /// Appends the same bytes as [`prost::Message::encode`].
 pub(super) fn encode(StreamResponse { acks }: &StreamResponse, out: &mut Writer) {
-    for ack in acks {
-        let Ack {
-            number,
-            result:
-                Some(ItemResult {
-                    result: Some(item_result::Result::Receipt(receipt)),
-                }),
-        } = ack
-        else {
+    let sizes = acks
+        .iter()
+        .filter_map(receipt_of)
+        .map(|r| RECEIPT_BYTES + PART_BYTES * r.parts.len());
+    out.buffer().reserve(sizes.sum());
+    for ack @ Ack { number, result: _ } in acks {
+        let Some(receipt) = receipt_of(ack) else {
             out.message(1, ack);
             continue;
         };
@@ -22,6 +25,15 @@ pub(super) fn encode(StreamResponse { acks }: &StreamResponse, out: &mut Writer)
             out.varint(1, *number);
             out.nested(2, |out| out.nested(1, |out| write_receipt(out, receipt)));
         });
+    }
+}
+
+fn receipt_of(ack: &Ack) -> Option<&Receipt> {
+    match &ack.result {
+        Some(ItemResult {
+            result: Some(item_result::Result::Receipt(receipt)),
+        }) => Some(receipt),
+        _ => None,
     }
 }
 

@@ -60,14 +60,14 @@ impl AwakeCustomer {
         };
         let journey = context.workspace.journeys.get(&key.journey);
         let compiled =
-            journey.and_then(|journey| journey.versions.get(&version)?.compiled.clone().ok());
+            journey.and_then(|journey| journey.versions.get(&version)?.compiled.as_ref().ok());
         let (Some(journey), Some(compiled)) = (journey, compiled) else {
             let reason = format!("version {version} cannot be compiled by this build of Sojourn");
             return Ok((refused(key, reason), None));
         };
         let mut target = None;
         if let (Some(asked), Some(execution)) = (migration::asked_by(context.input), &pending) {
-            let prepared = self.migration_target(context, asked, &compiled, execution);
+            let prepared = self.migration_target(context, asked, compiled, execution);
             target = Some(Box::new(Box::pin(prepared).await?));
         }
         let allowance = context.workspace.allowance.as_ref();
@@ -95,7 +95,7 @@ impl AwakeCustomer {
             (&**context.input, &pending, &start, context.touched)
             // If this shortcut panics, fall back to the actor, whose supervisor can recover.
             && let Ok(Some(event)) = catch_unwind(AssertUnwindSafe(|| {
-                skip(&compiled, state, context.customer, signal, moment)
+                skip(compiled, state, context.customer, signal, moment)
             }))
         {
             if let Some(place) = awake {
@@ -121,7 +121,7 @@ impl AwakeCustomer {
             wakes_with: awake.is_none().then(|| pending.clone()),
             input: context.input.clone(),
             customer,
-            compiled,
+            compiled: compiled.clone(),
             moment,
             start,
             target,

@@ -116,7 +116,10 @@ pub fn apply(
             return Err(error);
         }
     };
-    let mut notes = Notes::default();
+    let mut notes = Notes {
+        unmatched: Vec::with_capacity(customer.executions.len()),
+        ..Notes::default()
+    };
     let outcome = decision.outcome.as_ref();
     change_customer(
         &mut counters,

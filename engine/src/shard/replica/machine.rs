@@ -170,15 +170,16 @@ impl ShardMachine {
         let entry = stored::Decisions::decode(body.clone())
             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string()));
         self.audit(at, entry.node);
-        let mine = self.pending.take_entry(&entry);
+        // Move the decisions out, so that each is freed right after its receipt and the next receipt can reuse its memory.
+        let mut mine = self.pending.take_entry(&entry).map(Vec::into_iter);
         let mut verdicts = Vec::with_capacity(entry.decisions.len());
         let mut rows = Vec::new();
         let mut applied = Vec::with_capacity(entry.decisions.len());
         {
             let mut state = self.state.lock();
             for (sub, bytes) in entry.decisions.iter().enumerate() {
-                let decision = match &mine {
-                    Some(decisions) => decisions[sub].clone(),
+                let decision = match mine.as_mut().and_then(Iterator::next) {
+                    Some(decision) => decision,
                     None => Arc::new(
                         Decision::decode(bytes)
                             .unwrap_or_else(|e| stop(self.shard, index, &e.to_string())),

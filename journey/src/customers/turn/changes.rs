@@ -152,14 +152,21 @@ impl DecisionPart {
     /// A part without events.
     pub fn bare(journey: String, instance: Option<String>, run: u32, fate: &Fate) -> DecisionPart {
         DecisionPart {
+            journey,
+            instance,
+            run,
+            origin: None,
+            events: Vec::new(),
             fate: Some(fate.clone()),
-            ..DecisionPart::new(ExecutionKey::new(journey, instance, run), Vec::new())
         }
     }
 
     /// What this execution did with the input.
     pub fn fate(&self) -> Fate {
-        self.fate.clone().unwrap_or_else(|| fate(&self.events))
+        match &self.fate {
+            Some(known) => known.clone(),
+            None => fate(&self.events),
+        }
     }
 
     /// The part's only event, if that is `Unmatched`. It changes nothing but the execution's next event number.
