@@ -116,7 +116,8 @@ fn attributes_are_read_by_their_meaning() {
 
 #[test]
 fn plus_joins_numeric_text_unless_the_result_is_used_as_a_number() {
-    let signals = [r#"crm.set attributes={"a":"030","b":"12","c":"03012","d":"5"}"#.to_owned()];
+    let signals =
+        [r#"crm.set attributes={"a":"030","b":"12","c":"03012","d":"5","e":""}"#.to_owned()];
     for when in [
         "$a + $b == '03012'",
         "$a + $b == $c",
@@ -128,6 +129,7 @@ fn plus_joins_numeric_text_unless_the_result_is_used_as_a_number() {
         "$a + $b == 42",
         "$a + $b in [42]",
         "$a + $b + $d == 47",
+        "$a + $b + $e == 42 && $a + $e + $b == 42 && $e + ($a + $b) == 42",
         "$a + $b > $d && $a + $b < $c",
         "1 * ($a + $b) == 42 && -($a + $b) == -42",
         "($d > 1 ? $a + $b : $c) == 42",

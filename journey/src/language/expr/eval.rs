@@ -10,6 +10,7 @@ use super::lookup;
 use super::operators;
 use super::tree::{Node, Op, Path};
 use super::{Base, Batch, Bindings, Miss, Scope};
+use crate::address::is_blank;
 use crate::audience::Reading;
 use crate::reading::{self, Rules};
 use crate::value::Value;
@@ -149,6 +150,9 @@ impl<'a> Eval<'a> {
                 let (left, right) = (self.amount(&sides[0])?, self.amount(&sides[1])?);
                 match reading::number(&left).zip(reading::number(&right)) {
                     Some((left, right)) => self.binary(Op::Add, &left, &right).map(Cow::Owned),
+                    // Otherwise "10" + "20" + "" would be read as 1020.
+                    None if is_blank(&right) => Ok(left),
+                    None if is_blank(&left) => Ok(right),
                     None => Ok(value),
                 }
             }
