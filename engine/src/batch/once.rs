@@ -58,20 +58,11 @@ pub(super) fn has_entered(broadcast: &CatalogBroadcast, customer: &Customer) -> 
         || customer.archived(broadcast.batch, &journey).is_some()
 }
 
-/// Whether an audience selects people who missed or ignored an earlier broadcast, with `!happened(…)`, and this customer
-/// entered that broadcast. Other customers with the same address would otherwise seem to have missed it.
+/// Whether an audience selects people who missed or ignored an earlier broadcast, and this customer entered that broadcast.
+/// Other customers with the same address would otherwise seem to have missed it.
 pub(super) fn follows_up(space: &WorkspaceView, audience: &str, customer: &Customer) -> bool {
-    let source = space
-        .audiences
-        .get(audience)
-        .map_or("", |saved| saved.audience.when.source.as_str());
-    let negated = source.split('!').skip(1).filter_map(|rest| {
-        rest.trim_start_matches([' ', '('])
-            .strip_prefix("happened(")?
-            .split(')')
-            .next()
-    });
-    let mut names = negated.flat_map(|call| call.split(['"', '\'']).skip(1).step_by(2));
+    let saved = space.audiences.get(audience).into_iter();
+    let mut names = saved.flat_map(|saved| saved.audience.when.negated_texts());
     names.any(|name| match of_journey(name) {
         Some(name) => space
             .broadcasts

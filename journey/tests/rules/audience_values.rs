@@ -140,6 +140,37 @@ fn plus_joins_numeric_text_unless_the_result_is_used_as_a_number() {
 }
 
 #[test]
+fn a_missed_email_is_recognised_however_the_condition_is_written() {
+    for (when, expected) in [
+        ("!SENT", "a"),
+        ("SENT == false", "a"),
+        ("true != SENT", "a"),
+        ("SENT ? false : true", "a"),
+        ("!(SENT || OPENED)", "abc"),
+        ("SENT && !OPENED", "bc"),
+        ("CLICKS == 0", "d"),
+        ("CLICKS < 1", "d"),
+        ("!(CLICKS >= 1)", "d"),
+        ("SENT == true || CLICKS > 0", ""),
+        ("!(!SENT || customer.plan == 'pro')", ""),
+    ] {
+        let when = when
+            .replace("SENT", "happened(email.sent, signal.data.template == 'a')")
+            .replace(
+                "OPENED",
+                "happened(email.opened, signal.data.template in ['b', 'c'])",
+            )
+            .replace(
+                "CLICKS",
+                "count(email.clicked, 9d, signal.data.template == 'd')",
+            );
+        let text = format!("{{ audience: a, when: \"{when}\" }}");
+        let audience = Audience::parse(&text).expect(&when);
+        assert_eq!(audience.when.negated_texts().concat(), expected, "{when}");
+    }
+}
+
+#[test]
 fn totals_read_numeric_text_and_are_unknown_where_a_failure_matters() {
     const LARGE: &str = "count(a.order, 9d, signal.data.n > 100)";
     const SUM: &str = "sum(a.order, 9d, signal.data.n)";

@@ -37,7 +37,7 @@ pub struct Measure {
     pub(super) key: u64,
     kind: MeasureKind,
     period: Option<Span>,
-    condition: Option<Expression>,
+    pub(crate) condition: Option<Expression>,
     options: Options,
 }
 

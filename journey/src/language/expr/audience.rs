@@ -229,7 +229,64 @@ fn reads_zone(node: &Node) -> bool {
         || operands(node).into_iter().any(reads_zone)
 }
 
+/// The calls whose signals can count against a customer. Any use other than "at least so many" is assumed to.
+fn negated_measures(node: &Node, is_negated: bool) -> Vec<&Measure> {
+    match node {
+        Node::Measure(_) if !is_negated => Vec::new(),
+        Node::Not(operand) => negated_measures(operand, !is_negated),
+        Node::And(nodes) | Node::Or(nodes) => nodes
+            .iter()
+            .flat_map(|node| negated_measures(node, is_negated))
+            .collect(),
+        Node::Binary(op, sides) => match (op, &sides[0], &sides[1]) {
+            (Op::Greater | Op::GreaterOrEqual, more, Node::Literal(_))
+            | (Op::Less | Op::LessOrEqual, Node::Literal(_), more)
+            | (Op::Equal, more, Node::Literal(Value::Bool(true)))
+            | (Op::NotEqual, more, Node::Literal(Value::Bool(false) | Value::Int(0))) => {
+                negated_measures(more, is_negated)
+            }
+            _ => all_measures(node),
+        },
+        _ => all_measures(node),
+    }
+}
+
+fn all_measures(node: &Node) -> Vec<&Measure> {
+    match node {
+        Node::Measure(measure) => vec![&**measure],
+        other => operands(other).into_iter().flat_map(all_measures).collect(),
+    }
+}
+
+fn literal_texts(node: &Node) -> Vec<&str> {
+    let values = match node {
+        Node::Literal(Value::List(items)) => items.as_slice(),
+        Node::Literal(value) => std::slice::from_ref(value),
+        other => {
+            return operands(other)
+                .into_iter()
+                .flat_map(literal_texts)
+                .collect();
+        }
+    };
+    let texts = values.iter().filter_map(|value| match value {
+        Value::String(text) => Some(text.as_str()),
+        _ => None,
+    });
+    texts.collect()
+}
+
 impl Expression {
+    /// The string literals that describe signals whose absence an audience may select, such as `news` in
+    /// `!happened(email.sent, signal.data.template == "news")`.
+    pub fn negated_texts(&self) -> Vec<&str> {
+        negated_measures(&self.node, false)
+            .into_iter()
+            .filter_map(|measure| measure.condition.as_ref())
+            .flat_map(|condition| literal_texts(&condition.node))
+            .collect()
+    }
+
     /// The numeric literals in the expression.
     pub(crate) fn numbers(&self) -> Vec<f64> {
         let (mut numbers, mut pending) = (Vec::new(), vec![&self.node]);
