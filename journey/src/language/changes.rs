@@ -146,9 +146,9 @@ pub fn ways(old: &Compiled, new: &Compiled) -> BTreeMap<String, String> {
     all
 }
 
-/// Serialises a list of actions for comparison. Equivalent lists produce the same string.
+/// Serialises a list of actions so that a migration can find its counterpart.
 pub(crate) fn actions_text(actions: &[crate::compiled::Action]) -> String {
-    parts::does(actions).value
+    actions.iter().map(parts::content).collect()
 }
 
 /// A transition's target stage and description.

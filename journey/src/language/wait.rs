@@ -23,6 +23,9 @@ pub const LONGEST: Span = Span::from_seconds(366 * 1_000 * 86_400);
 /// The maximum length of a wait that is counted in business hours.
 pub const LONGEST_BUSINESS: Span = Span::from_seconds(10_000 * 3_600);
 
+/// The days of the week, as journeys write them.
+pub(crate) const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+
 /// The most missed business-hours rounds to step through. Beyond this, the repeat's schedule restarts.
 const SKIPPED_ROUNDS: u32 = 10_000;
 

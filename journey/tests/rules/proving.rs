@@ -311,3 +311,52 @@ fn stages_come_and_go_and_change_their_order() {
             .all(|s| s.kind == Some(ChangeKind::Added))
     );
 }
+
+/// Describes the changes when `extra` replaces the `@` in the keys of a stage.
+fn changes_after_adding(keys: &str, extra: &str) -> Vec<String> {
+    let [old, new] = ["", extra].map(|extra| {
+        let mut keys = keys.replace('@', extra);
+        if !keys.starts_with("transitions") {
+            keys.push_str(", transitions: [{ to: two, on: a.done }]");
+        }
+        let stages = format!("[{{ stage: one, {keys} }}, {{ stage: two, end: lost }}]");
+        compile(&format!(
+            "journey: j\nentry: [{{ on: a.start }}]\nstages: {stages}"
+        ))
+    });
+    let stage = changes(Some(&old), &new).stages.remove(0);
+    stage.changes.into_iter().map(|c| c.text).collect()
+}
+
+#[test]
+fn a_diff_shows_changed_business_hours() {
+    for keys in [
+        "transitions: [{ to: two, after: { business: 8h@ } }]",
+        "transitions: [{ to: two, absent: a.x, within: { business: 8h@ } }]",
+        "deadline: { after: { business: 8h@ }, move: two }",
+        "repeat: { every: { business: 8h@ }, do: [log: x] }",
+        "stalled_after: { business: 8h@ }",
+    ] {
+        for (extra, expected) in [
+            (", hours: '10:00-16:00'", "open 10:00-16:00"),
+            (", weekdays: [sat, sun]", "on sat/sun"),
+            (", holidays: ['2026-12-25']", "except 2026-12-25"),
+        ] {
+            let found = changes_after_adding(keys, extra).concat();
+            assert!(found.contains(expected), "{keys}: {found}");
+        }
+        assert!(changes_after_adding(keys, ", hours: '09:00-17:00'").is_empty());
+    }
+}
+
+#[test]
+fn a_diff_shows_changed_webhook_options() {
+    for keys in [
+        "enter: [webhook: { to: crm@ }]",
+        "repeat: { every: 1d, do: [webhook: { to: crm@ }] }",
+    ] {
+        for extra in [", required: true", ", only_in_stage: false"] {
+            assert_eq!(changes_after_adding(keys, extra).len(), 1, "{keys}{extra}");
+        }
+    }
+}

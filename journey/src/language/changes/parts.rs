@@ -5,12 +5,13 @@ use crate::compiled::{
     Action, Body, Compiled, CompiledEntry, Deadline, Exit, Reentry, Stage, Transition, Trigger,
     Variable,
 };
+use crate::contact::message::MessageOptions;
 use crate::expr::Expression;
 use crate::graph::trigger;
 use crate::notice;
 use crate::problem::short;
 use crate::split::Metric;
-use crate::wait::Wait;
+use crate::wait::{BusinessHours, WEEKDAYS, Wait, WaitKind};
 use std::fmt::Write;
 
 pub(super) struct Part {
@@ -72,7 +73,7 @@ pub(super) fn journey(journey: &Compiled) -> Vec<Vec<Part>> {
         let within = goal.within.as_ref();
         let text = within.map_or_else(String::new, |w| format!(" within {}", w.source));
         let text = format!("to reach `{}`{text}", name(goal.stage));
-        Part::new("goal", "goal", vec![plain(text)])
+        Part::new("goal", "goal", vec![plain(text), business_hours(within)])
     });
     let key = journey.instance_key.as_ref();
     let key = key.map(|k| Part::new("instance_key", "instance key", vec![plain(code(k))]));
@@ -147,6 +148,7 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
             plain(most.unwrap_or_default()),
             asks("when", repeat.when.as_ref()),
             does(&repeat.actions),
+            business_hours(Some(&repeat.every)),
         ];
         Part::new(&repeat.place, format!("repetition {}", n + 1), fields)
     });
@@ -157,6 +159,10 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
             asks("when", reminder.when.as_ref()),
         ];
         Part::new(&reminder.place, format!("reminder {}", n + 1), fields)
+    });
+    let stalled = stage.stalled_after.iter().map(|wait| {
+        let fields = vec![plain(wait.source.clone()), business_hours(Some(wait))];
+        Part::new(&place, "time after which it is stalled", fields)
     });
     let metrics = stage.split.iter().flat_map(|split| &split.metrics);
     vec![
@@ -179,10 +185,7 @@ pub(super) fn stage(journey: &Compiled, stage: &Stage) -> Vec<Vec<Part>> {
         actions("leaving", &stage.leave),
         repeats.collect(),
         reminders.collect(),
-        own(
-            "time after which it is stalled",
-            stage.stalled_after.as_ref().map(|w| w.source.clone()),
-        ),
+        stalled.collect(),
         deadlines(journey, &stage.deadlines),
         ways(journey, stage)
             .into_iter()
@@ -296,6 +299,7 @@ fn transition(journey: &Compiled, number: usize, way: &Transition) -> Part {
         asks("when", way.when.as_ref()),
         stated("keeping ", keeps.join(", ")),
         does(&way.actions),
+        business_hours(wait_of(&way.trigger)),
     ];
     Part::new(&way.place, format!("transition {}", number + 1), fields)
 }
@@ -304,9 +308,10 @@ fn deadlines(journey: &Compiled, deadlines: &[Deadline]) -> Vec<Part> {
     let parts = deadlines.iter().enumerate().map(|(n, deadline)| {
         let to = deadline.to.and_then(|to| journey.stages.get(to));
         let fields = vec![
-            plain(format!("after {}", wait(&deadline.after))),
+            plain(format!("after {}", deadline.after.source)),
             plain(to.map_or_else(String::new, |to| format!("to `{}`", to.name))),
             does(&deadline.escalate),
+            business_hours(Some(&deadline.after)),
         ];
         Part::new(&deadline.place, format!("deadline {}", n + 1), fields)
     });
@@ -360,6 +365,7 @@ fn actions(when: &str, actions: &[Action]) -> Vec<Part> {
             plain(format!("`{}`", action.kind)),
             to(action),
             with(action),
+            options(action),
         ];
         Part::new(&action.place, format!("action {} on {when}", n + 1), fields)
     });
@@ -367,12 +373,12 @@ fn actions(when: &str, actions: &[Action]) -> Vec<Part> {
 }
 
 /// Combines a list of actions into one comparable field.
-pub(super) fn does(actions: &[Action]) -> Field {
+fn does(actions: &[Action]) -> Field {
     let mut value = String::new();
     let texts = actions.iter().map(|action| {
-        let (to, with) = (to(action), with(action));
-        // Writing to a String does not fail.
-        let _ = writeln!(value, "{} {} {}", action.kind, to.value, with.value);
+        let to = to(action);
+        value.push_str(&content(action));
+        value.push_str(&options(action).value);
         let space = if to.text.is_empty() { "" } else { " " };
         format!("`{}`{space}{}", action.kind, to.text)
     });
@@ -383,6 +389,33 @@ pub(super) fn does(actions: &[Action]) -> Field {
         format!("doing {}", texts.join(", "))
     };
     Field { value, text }
+}
+
+/// What an action sends and to whom, without the options that decide when it may be sent.
+pub(super) fn content(action: &Action) -> String {
+    format!(
+        "{} {} {}\n",
+        action.kind,
+        to(action).value,
+        with(action).value
+    )
+}
+
+fn options(action: &Action) -> Field {
+    // `with` covers the topics.
+    let MessageOptions {
+        required,
+        internal,
+        only_in_stage,
+        topic: _,
+        call_topic: _,
+    } = action.options;
+    let flags = [
+        required.then(|| "`required: true`".to_owned()),
+        internal.map(|value| format!("`internal: {value}`")),
+        only_in_stage.map(|value| format!("`only_in_stage: {value}`")),
+    ];
+    plain(Vec::from_iter(flags.into_iter().flatten()).join(", "))
 }
 
 fn to(action: &Action) -> Field {
@@ -457,6 +490,32 @@ fn code(expression: &Expression) -> String {
     expression.source.clone()
 }
 
-fn wait(wait: &Wait) -> &str {
-    &wait.source
+fn wait_of(trigger: &Trigger) -> Option<&Wait> {
+    match trigger {
+        Trigger::All { within, .. } | Trigger::Sequence { within, .. } => within.as_ref(),
+        Trigger::Absent { within: wait, .. }
+        | Trigger::Idle { period: wait, .. }
+        | Trigger::After(wait) => Some(wait),
+        Trigger::Any(_) | Trigger::At(_) | Trigger::Condition | Trigger::ByHand => None,
+    }
+}
+
+/// The settings of a business wait that its `source` leaves out.
+fn business_hours(wait: Option<&Wait>) -> Field {
+    let Some(WaitKind::Business { open, .. }) = wait.map(|wait| &wait.kind) else {
+        return plain(String::new());
+    };
+    let BusinessHours {
+        from,
+        to,
+        weekdays,
+        holidays,
+        zone: _,
+    } = open;
+    let (from, to) = (from.strftime("%H:%M"), to.strftime("%H:%M"));
+    let days = WEEKDAYS.into_iter().zip(*weekdays);
+    let days = Vec::from_iter(days.filter_map(|(day, is_open)| is_open.then_some(day))).join("/");
+    let holidays = Vec::from_iter(holidays.iter().map(ToString::to_string));
+    let except = stated(" except ", holidays.join(", ")).text;
+    plain(format!("open {from}-{to} on {days}{except}"))
 }

@@ -356,7 +356,7 @@ fn open_hours(text: &str) -> Result<(civil::Time, civil::Time), String> {
 }
 
 fn weekday(text: &str) -> Result<usize, String> {
-    ["mon", "tue", "wed", "thu", "fri", "sat", "sun"]
+    wait::WEEKDAYS
         .iter()
         .position(|day| *day == text)
         .ok_or_else(|| {
