@@ -6,7 +6,7 @@ pub use archive::{Archive, ArchivedRun};
 
 use crate::contact::{EMAIL, consent, unconfirmed};
 use crate::customer::Customer;
-use crate::reading;
+use crate::reading::{self, shifted_instant};
 use crate::time::{Span, Time};
 use crate::value::Value;
 use jiff::civil::DateTime;
@@ -139,13 +139,6 @@ pub struct Schedule {
     local: Option<(DateTime, TimeZone)>,
 }
 
-/// Converts a local time to an instant. A time that daylight saving skips moves forward by the gap, and a repeated time
-/// means its first occurrence.
-fn instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
-    let timestamp = zone.to_timestamp(local).ok()?;
-    Some(Time(timestamp.as_microsecond()))
-}
-
 fn zone_or_utc(name: &str) -> TimeZone {
     reading::zone(name).unwrap_or(TimeZone::UTC)
 }
@@ -162,7 +155,7 @@ impl Schedule {
             let parsed = at.parse::<DateTime>().ok();
             parsed.filter(|_| is_plain).ok_or_else(invalid)
         };
-        let in_zone = |zone: TimeZone| instant(wall()?, &zone).ok_or_else(invalid);
+        let in_zone = |zone: TimeZone| shifted_instant(wall()?, &zone).ok_or_else(invalid);
         let (first, last) = match (Time::parse(at), is_local) {
             (_, false) if at.is_empty() => (now, now),
             (Ok(time), false) => (time, time),
@@ -191,7 +184,7 @@ impl Schedule {
     pub fn due(&self, customer: &Customer) -> Time {
         let local = self.local.as_ref().and_then(|(wall, default)| {
             let own = reading::customer_zone(customer);
-            instant(*wall, own.as_ref().unwrap_or(default))
+            shifted_instant(*wall, own.as_ref().unwrap_or(default))
         });
         local.unwrap_or(self.starts_at)
     }
@@ -200,7 +193,7 @@ impl Schedule {
     pub fn last_due(&self) -> Time {
         let last = TimeZone::fixed(LAST_ZONE);
         let local = self.local.as_ref();
-        let due = local.and_then(|(wall, _)| instant(*wall, &last));
+        let due = local.and_then(|(wall, _)| shifted_instant(*wall, &last));
         due.unwrap_or(self.starts_at)
     }
 

@@ -435,13 +435,14 @@ impl Quiet {
             true => local.date().tomorrow().ok()?,
             false => local.date(),
         };
-        let end = day.to_datetime(self.to).to_zoned(zone.clone()).ok()?;
+        let until = reading::upcoming_instant(day.to_datetime(self.to), zone, now)?;
+        let end = Timestamp::from_microsecond(until.0).ok()?;
         let why = format!(
             "quiet hours of the customer until {} ({})",
             self.to.strftime("%H:%M"),
-            end.strftime("%:z")
+            end.to_zoned(zone.clone()).strftime("%:z")
         );
-        Some((Time(end.timestamp().as_microsecond()), why))
+        Some((until, why))
     }
 }
 
@@ -555,6 +556,25 @@ quiet:
             until("2026-03-28T23:00:00Z", None),
             Some(at("2026-03-29T06:00:00Z"))
         );
+    }
+
+    #[test]
+    fn quiet_hours_end_in_the_future_when_the_clocks_change() {
+        let text = "quiet: [{ of: email, from: '21:00', to: '02:30', zone: Europe/Amsterdam }]";
+        let policy = ContactPolicy::read(text).expect("a policy");
+        for (now, end) in [
+            // It is 02:10 twice that night.
+            ("2026-10-25T00:10:00Z", "2026-10-25T00:30:00Z"),
+            ("2026-10-25T01:10:00Z", "2026-10-25T01:30:00Z"),
+            // The clocks skip 02:30, which becomes 03:30.
+            ("2026-03-29T00:10:00Z", "2026-03-29T01:30:00Z"),
+        ] {
+            let verdict = policy.judge(EMAIL, &[], Position::default(), at(now), None);
+            assert!(
+                matches!(verdict, Verdict::Wait { until, .. } if until == at(end)),
+                "{now}: {verdict:?}"
+            );
+        }
     }
 
     #[test]

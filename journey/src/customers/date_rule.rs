@@ -294,12 +294,7 @@ impl Calendar<'_> {
         let is_unchanged = rule.every.is_none() && rule.at.is_none() && rule.days == 0;
         let time = match self.date.instant.filter(|_| is_unchanged) {
             Some(instant) => instant,
-            None => {
-                // A time that daylight saving skips moves forward by the gap, and a repeated time means its first
-                // occurrence.
-                let instant = self.zone.to_ambiguous_timestamp(local).compatible();
-                Time(instant.ok()?.as_microsecond())
-            }
+            None => reading::shifted_instant(local, &self.zone)?,
         };
         let due = time.plus(rule.exact);
         let follows_zone = matches!(rule.zone, Some(Zone::Computed(_)));

@@ -12,10 +12,10 @@ use crate::value::Value;
 use jiff::tz::TimeZone;
 
 pub use date::{DATE_FORMS, StoredDate, Unreadable, date, iso_time};
-pub(crate) use zone::sources_of;
 pub use zone::{
     ZONE_ATTRIBUTES, customer_zone, instant, precise_instant, zone, zone_attribute, zone_or_offset,
 };
+pub(crate) use zone::{shifted_instant, sources_of, upcoming_instant};
 
 /// Reads a number, or text that is one, such as `150.00`. Returns a [`Value::Int`] or a [`Value::Double`].
 ///

@@ -79,6 +79,23 @@ pub fn instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
     Some(Time(timestamp.as_microsecond()))
 }
 
+/// Like [`instant`], but a skipped time moves forward by the length of the gap, so 02:30 becomes 03:30 instead of 03:00.
+/// Broadcasts, date entries and quiet hours follow this rule.
+pub(crate) fn shifted_instant(local: DateTime, zone: &TimeZone) -> Option<Time> {
+    let timestamp = zone.to_timestamp(local).ok()?;
+    Some(Time(timestamp.as_microsecond()))
+}
+
+/// Like [`shifted_instant`], but a repeated time means its second occurrence once the first has passed.
+pub(crate) fn upcoming_instant(local: DateTime, zone: &TimeZone, now: Time) -> Option<Time> {
+    let first = shifted_instant(local, zone)?;
+    if first > now {
+        return Some(first);
+    }
+    let second = zone.to_ambiguous_timestamp(local).later().ok()?;
+    Some(Time(second.as_microsecond()))
+}
+
 /// Like [`instant`], but keeps nanoseconds.
 ///
 /// # Errors
