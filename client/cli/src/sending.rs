@@ -159,7 +159,13 @@ async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Re
         tokio::time::sleep(POLL).await;
         status = client.sending_status(scope.get(), false).await?;
     }
-    print(&client.sending_status(scope.get(), true).await?, output);
+    let after = client.sending_status(scope.get(), true).await?;
+    print(&after, output);
+    if after.partial {
+        output.talk(format_args!(
+            "warning: some customers could not be checked, so their messages may still be waiting"
+        ));
+    }
     Ok(())
 }
 

@@ -8,11 +8,11 @@ use crate::convert::linking::result_to;
 use crate::linking::owed;
 use crate::request::{CustomerKey, Reply};
 use crate::shard::customer::Slot;
+use crate::shard::scan;
 use sojourn_journey::decide::AttemptResult;
 use sojourn_journey::event::Action;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
-use std::ops::Bound;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -31,6 +31,7 @@ const DISCARDED: &str = "discarded while sending was paused";
 impl Shard {
     /// Visits the pending outgoing actions of the workspaces in `scope`, in the buckets that are
     /// `wanted`. Returns false if some could not be read in time. This blocks.
+    #[must_use]
     fn each_message(
         &self,
         scope: &str,
@@ -38,17 +39,9 @@ impl Shard {
         until: Option<Instant>,
         mut visit: impl FnMut(WorkItem, &Action),
     ) -> bool {
-        let (mut from, mut is_complete) = (Bound::Unbounded, true);
+        let (mut from, mut is_complete) = (0, true);
         while until.is_none_or(|until| Instant::now() < until) {
-            let slots: Vec<(u64, Slot)> = {
-                let state = self.context.state.lock();
-                let page = state.buckets.iter_from(from).take(PAGE);
-                page.map(|(hash, slot)| (*hash, slot.clone())).collect()
-            };
-            let Some((last, _)) = slots.last() else {
-                return is_complete;
-            };
-            from = Bound::Excluded(*last);
+            let (slots, next) = scan::slots(self, from..=u64::MAX, PAGE);
             for (_, slot) in slots
                 .iter()
                 .filter(|(_, slot)| slot.next_due().is_some() && wanted(slot))
@@ -67,6 +60,10 @@ impl Shard {
                     }
                 }
             }
+            let Some(next) = next else {
+                return is_complete;
+            };
+            from = next;
         }
         false
     }
@@ -154,7 +151,7 @@ impl Shard {
         // List the messages first, so that messages which journeys create in response to the discard are not discarded too.
         let listing = self.context.env.executor.blocking(move || {
             let mut messages = Vec::new();
-            shard.each_message(
+            let is_complete = shard.each_message(
                 &scope,
                 |_| true,
                 None,
@@ -164,6 +161,13 @@ impl Shard {
                     }
                 },
             );
+            // The discard still finishes: a retry would decode the same bytes, and nobody can resume until it has.
+            if !is_complete {
+                tracing::error!(
+                    shard = shard.context.shard,
+                    "cannot read some customers, so their messages are not discarded"
+                );
+            }
             messages
         });
         let messages = listing.await?;
