@@ -43,14 +43,13 @@ pub fn once(customer: &Identifier, entries: &[TimelineEntry]) -> Result<()> {
                 if part.execution.is_empty() {
                     continue;
                 }
-                let last = numbers.entry(part.execution.clone()).or_default();
+                let last = numbers.insert(part.execution.clone(), event.number);
                 ensure!(
-                    event.number == *last + 1 || (*last == 0 && event.number == 0),
-                    "{customer}: event {} of {} follows event {last}",
+                    last.map_or(event.number <= 1, |last| event.number == last + 1),
+                    "{customer}: event {} of {} follows event {last:?}",
                     event.number,
                     part.execution
                 );
-                *last = event.number;
             }
         }
     }
