@@ -17,9 +17,9 @@ use crate::shard::context::ShardContext;
 use crate::shard::customer::Slot;
 use crate::shard::decision::Decision;
 use crate::shard::read::{ReadError, Replica, records_while};
+use crate::shard::scan;
 use prost::Message;
 use sojourn_proto::v1::{self, ExportTable};
-use std::ops::Bound;
 
 /// How many customers are copied each time the shard's lock is held.
 const CUSTOMERS_PER_LOCK: usize = 256;
@@ -46,22 +46,15 @@ pub fn shard_rows(
     if page.window.after >= page.window.up_to {
         return Ok(page.response);
     }
-    let mut start = Bound::Included(page.from.customer);
-    loop {
-        let slots: Vec<(u64, Slot)> = {
-            let state = replica.state().lock();
-            let slots = state.buckets.iter_from(start).take(CUSTOMERS_PER_LOCK);
-            slots.map(|(hash, slot)| (*hash, slot.clone())).collect()
-        };
-        if slots.is_empty() {
-            return Ok(page.response);
-        }
+    let (mut next, mut has_progress) = (Some(page.from.customer), false);
+    while let Some(from) = next {
+        let (slots, after) = scan::slots(replica, from..=u64::MAX, CUSTOMERS_PER_LOCK);
         for (hash, slot) in slots {
             page.place = v1::ExportPlace {
                 customer: hash,
                 ..Default::default()
             };
-            if matches!(start, Bound::Excluded(_)) && is_time_up() {
+            if has_progress && is_time_up() {
                 page.response.next = Some(page.place);
             } else {
                 page.add_customer(replica, hash, &slot)?;
@@ -69,9 +62,11 @@ pub fn shard_rows(
             if page.is_full() {
                 return Ok(page.response);
             }
-            start = Bound::Excluded(hash);
+            has_progress = true;
         }
+        next = after;
     }
+    Ok(page.response)
 }
 
 /// Collects the rows of one response.

@@ -118,6 +118,9 @@ impl SecretReader {
 }
 
 /// Reads a secret from this node's environment or files. Returns `None` if neither is named.
+///
+/// Special files are accepted, because existing configurations may name a pipe that a secret manager writes to. A pipe
+/// without a writer blocks the caller.
 pub(crate) fn read_local(env: &str, file: &str) -> Result<Option<String>, String> {
     if !env.is_empty() {
         return std::env::var(env)

@@ -10,7 +10,7 @@
 //!
 //! - [`turn`] takes one input through one customer, using the next three steps;
 //! - [`plan::plan`] finds the executions that a signal reaches and the journeys that it enters;
-//! - [`enter::enter`] and [`decide::decide`] turn an input and a state into events, without side effects;
+//! - [`enter::start`] and [`decide::decide`] turn an input and a state into events, without side effects;
 //! - [`evolve::evolve`] applies an event to a state without needing the definition, as replicas do;
 //! - [`owed::owed`] lists a state's pending timers and actions;
 //! - [`receipt::fate`] derives the signal's result from the events;
@@ -23,7 +23,7 @@
 //! use sojourn_journey::compile::{Journey, Known};
 //! use sojourn_journey::customer::Customer;
 //! use sojourn_journey::decide::{Input, Moment, decide};
-//! use sojourn_journey::enter::enter;
+//! use sojourn_journey::enter::{Start, start};
 //! use sojourn_journey::execution::Execution;
 //! use sojourn_journey::owed::{Effect, owed};
 //! use sojourn_journey::receipt::{Fate, fate};
@@ -68,7 +68,8 @@
 //! // The entry: events, and the state that they make.
 //! let now = Time::parse("2026-01-05T09:00:00Z")?;
 //! let form = signal("1", "web.form.submitted");
-//! let events = enter(&journey, 1, &customer, &form, None, 1, Moment::of(&form, now));
+//! let first = Start { version: 1, instance: None, run: 1, stage: 0 };
+//! let events = start(&journey, first, &customer, &form, Moment::of(&form, now));
 //! let state = Execution::replay(&events).ok_or("no start")?;
 //! assert_eq!(state.visit.stage, "greeted");
 //!

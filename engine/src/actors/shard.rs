@@ -118,11 +118,7 @@ impl ShardArgs {
                 }
             };
             for customer in bucket.iter().flat_map(|bucket| bucket.iter()) {
-                let who = CustomerKey {
-                    hash,
-                    workspace: customer.workspace.as_str().into(),
-                    key: customer.customer.key.clone(),
-                };
+                let who = CustomerKey::of(hash, customer);
                 let input = Arc::new(Input::Evict);
                 // This fails if the node has lost the shard, and the next owner then evicts the customer.
                 let _ = self.customers.submit_inner(who, input, Responder::none());

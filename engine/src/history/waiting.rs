@@ -213,10 +213,6 @@ impl Waiting {
         self.taken = None;
     }
 
-    pub fn clear(&mut self) {
-        *self = Waiting::default();
-    }
-
     /// The position of a signal's record, if it is buffered.
     pub fn receipt(&self, hash: u128) -> Option<RecordPosition> {
         let taken = self.taken.as_ref().and_then(|t| t.receipts.get(&hash));

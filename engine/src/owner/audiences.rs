@@ -112,14 +112,6 @@ async fn scan(context: &ShardContext, horizon: Time) {
     }
 }
 
-pub(super) fn key_of(hash: u64, record: &CustomerState) -> CustomerKey {
-    CustomerKey {
-        hash,
-        workspace: record.workspace.as_str().into(),
-        key: record.customer.key.clone(),
-    }
-}
-
 /// The records under these hashes that are due. A record that cannot be read does not hold up the others. Blocks.
 fn records_due(context: &ShardContext, hashes: &[u64], now: Time) -> Vec<CustomerKey> {
     let report = |error: &ReadError| {
@@ -129,7 +121,12 @@ fn records_due(context: &ShardContext, hashes: &[u64], now: Time) -> Vec<Custome
     let mut found = Vec::new();
     for &hash in hashes {
         if let Ok((bucket, _)) = read::bucket(context, hash).inspect_err(report) {
-            found.extend(bucket.iter().filter(is_due).map(|r| key_of(hash, r)));
+            found.extend(
+                bucket
+                    .iter()
+                    .filter(is_due)
+                    .map(|r| CustomerKey::of(hash, r)),
+            );
         }
     }
     found

@@ -2,7 +2,7 @@
 //! to [expire](crate::expiry) it.
 
 use super::Shard;
-use super::audiences::{decide, key_of};
+use super::audiences::decide;
 use crate::actions::scheduler::turns;
 use crate::expiry::{self, Trim};
 use crate::linking::route::Router;
@@ -116,7 +116,7 @@ fn find_due(context: &ShardContext, from: u64) -> Result<(Vec<Due>, Option<u64>)
         let (kept, moved) = (Trim::new(record).kept, record.linking.moved.clone());
         if moved.iter().any(|(id, _)| kept.contains(id)) || has_old {
             found.push(Due {
-                key: key_of(hash, record),
+                key: CustomerKey::of(hash, record),
                 cutoff,
                 moved,
             });

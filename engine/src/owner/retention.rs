@@ -56,11 +56,7 @@ pub(super) async fn run(context: Arc<ShardContext>, customers: Arc<ActiveCustome
             if let Some(customer) = due(&context, &bucket)
                 && !is_still_needed(&context, customer, retention).await
             {
-                let who = CustomerKey {
-                    hash: *hash,
-                    workspace: customer.workspace.as_str().into(),
-                    key: customer.customer.key.clone(),
-                };
+                let who = CustomerKey::of(*hash, customer);
                 // If this is refused, the next round retries it.
                 let _ = customers.submit_inner(who, Arc::new(Input::Evict), Responder::none());
             }

@@ -156,11 +156,7 @@ fn records_ahead(
         let ahead = bucket
             .iter()
             .filter(|r| is_ahead(r, limit) && !r.is_tombstone());
-        found.extend(ahead.map(|record| CustomerKey {
-            hash,
-            workspace: record.workspace.as_str().into(),
-            key: record.customer.key.clone(),
-        }));
+        found.extend(ahead.map(|record| CustomerKey::of(hash, record)));
     }
     Ok(found)
 }

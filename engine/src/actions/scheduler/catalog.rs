@@ -34,11 +34,7 @@ impl Scheduler {
                     continue;
                 };
                 for customer in bucket.iter().filter(|c| c.workspace == workspace) {
-                    let who = || CustomerKey {
-                        hash,
-                        workspace: workspace.into(),
-                        key: customer.customer.key.clone(),
-                    };
+                    let who = || CustomerKey::of(hash, customer);
                     each(&who, customer);
                 }
             }

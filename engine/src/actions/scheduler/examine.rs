@@ -109,11 +109,7 @@ impl Scheduler {
         if is_closed || !can_release(space, &customer.customer, &journey, &customer.executions) {
             return Some(now.plus(WHILE_PAUSED));
         }
-        let who = CustomerKey {
-            hash,
-            workspace: customer.workspace.as_str().into(),
-            key: customer.customer.key.clone(),
-        };
+        let who = CustomerKey::of(hash, customer);
         let progress = customer.customer.queue_progress(&journey);
         let ours = (who, ExecutionKey::new(journey, None, 0));
         let retry = self
@@ -143,11 +139,7 @@ impl Scheduler {
         now: Time,
         work: &mut Vec<WorkItem>,
     ) -> Option<Time> {
-        let who = CustomerKey {
-            hash,
-            workspace: customer.workspace.as_str().into(),
-            key: customer.customer.key.clone(),
-        };
+        let who = CustomerKey::of(hash, customer);
         let key = ExecutionKey::of(execution);
         let mut next: Option<Time> = None;
         let mut later = |t: Time| next = Some(next.map_or(t, |n| n.min(t)));

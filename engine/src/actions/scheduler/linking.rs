@@ -74,11 +74,7 @@ impl Scheduler {
         let Some(records) = self.runner.records() else {
             return;
         };
-        let who = CustomerKey {
-            hash,
-            workspace: record.workspace.as_str().into(),
-            key: record.customer.key.clone(),
-        };
+        let who = CustomerKey::of(hash, record);
         for detach in &record.linking.detaches {
             let job = (who.clone(), LinkJob::Detach(detach.merge.clone()));
             if self.running.insert(job.clone()) {

@@ -3,7 +3,7 @@
 //! The sweep reads every record, and asks for a decision only where something changes. It commits its cursor, so that a new
 //! owner continues where it stopped.
 
-use super::{Shard, key_of, refresh};
+use super::{Shard, refresh};
 use crate::actions::scheduler::turns;
 use crate::audience;
 use crate::past::Reading;
@@ -117,14 +117,14 @@ fn records_behind(
             // Don't read merged records on other shards here, one at a time. Ask the customer to
             // update itself, so that many such reads run concurrently.
             if reading.needs_other_records() {
-                behind.push(key_of(hash, record));
+                behind.push(CustomerKey::of(hash, record));
                 return Ok(());
             }
             reading.read_own(context, hash, record)?;
             let fill = reading.into_fill(context, record);
             let mut customer = Customer::clone(&record.customer);
             if audiences.catch_up(&mut customer, fill, now) {
-                behind.push(key_of(hash, record));
+                behind.push(CustomerKey::of(hash, record));
             }
         }
         Ok(())

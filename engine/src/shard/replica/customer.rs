@@ -10,6 +10,7 @@ use crate::convert::linking::{record_from, record_to};
 use crate::convert::state::{customer_from, customer_to, execution_from, execution_to};
 use crate::convert::{Unreadable, need};
 use crate::linking::record::Record;
+use crate::request::CustomerKey;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::execution::Execution;
 use sojourn_journey::id_text::IdText;
@@ -129,6 +130,17 @@ pub struct Quarantine {
     pub why: String,
     /// The log index of the failure.
     pub index: u64,
+}
+
+impl CustomerKey {
+    /// The key of a record in the bucket with this hash.
+    pub(crate) fn of(hash: u64, record: &CustomerState) -> CustomerKey {
+        CustomerKey {
+            hash,
+            workspace: record.workspace.as_str().into(),
+            key: record.customer.key.clone(),
+        }
+    }
 }
 
 impl CustomerState {

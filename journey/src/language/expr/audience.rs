@@ -25,6 +25,17 @@ pub(super) const TOTALS: [&str; 2] = ["count", "sum"];
 /// and their source text is needed to identify the [`Measure`].
 pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
     let names = [IN_AUDIENCE, TOTALS[0], TOTALS[1]];
+    rewrite_arguments(source, &names, |_, argument| {
+        serde_json::Value::from(argument.trim()).to_string()
+    })
+}
+
+/// Replaces each argument in the calls of these functions. `rewrite` receives its position and its text.
+pub(super) fn rewrite_arguments<'a>(
+    source: &'a str,
+    names: &[&str],
+    rewrite: impl Fn(usize, &str) -> String,
+) -> Cow<'a, str> {
     if !names.iter().any(|name| source.contains(name)) {
         return Cow::Borrowed(source);
     }
@@ -48,8 +59,8 @@ pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
             continue;
         };
         let start = source.len() - inside.len();
-        let literals = arguments.into_iter().map(|argument| argument.trim());
-        let literals = literals.map(|argument| serde_json::Value::from(argument).to_string());
+        let literals = arguments.into_iter().enumerate();
+        let literals = literals.map(|(place, argument)| rewrite(place, argument));
         quoted.push_str(&source[copied..start]);
         quoted.push_str(&literals.collect::<Vec<_>>().join(","));
         (copied, at) = (start + length, start + length);

@@ -1,7 +1,6 @@
 //! `happened(TYPE)` and `happened(TYPE, 30d)`: whether the customer has had a signal of a type.
 
-use super::audience::{arguments, texts};
-use super::split::after_text;
+use super::audience::{rewrite_arguments, texts};
 use super::tree::Node;
 use crate::problem::short;
 use crate::time::Span;
@@ -25,44 +24,12 @@ fn is_condition(argument: &str) -> bool {
 
 /// Puts quotes around bare arguments. A period such as `30d`, or a type with a hyphen, is not valid CEL without them.
 pub(super) fn quote_arguments(source: &str) -> Cow<'_, str> {
-    if !source.contains(NAME) {
-        return Cow::Borrowed(source);
-    }
     let is_bare = |c: char| c.is_ascii_alphanumeric() || "_.-".contains(c);
-    let bytes = source.as_bytes();
-    let mut quoted = String::new();
-    let (mut copied, mut at) = (0, 0);
-    while at < bytes.len() {
-        if matches!(bytes[at], b'"' | b'\'') {
-            at = after_text(bytes, at);
-            continue;
-        }
-        let starts_name = at == 0 || !is_bare(char::from(bytes[at - 1]));
-        let call = source.get(at..).filter(|_| starts_name);
-        let inside = call.and_then(|rest| rest.strip_prefix(NAME)?.trim_start().strip_prefix('('));
-        let Some((inside, (arguments, length))) = inside.zip(inside.and_then(arguments)) else {
-            at += 1;
-            continue;
-        };
-        let start = source.len() - inside.len();
-        let end = start + length;
-        quoted.push_str(&source[copied..start]);
-        let arguments =
-            arguments
-                .into_iter()
-                .enumerate()
-                .map(|(place, argument)| match argument.trim() {
-                    bare if !bare.is_empty() && bare.chars().all(is_bare) => format!("\"{bare}\""),
-                    text if place > 0 && is_condition(text) => {
-                        serde_json::Value::from(text).to_string()
-                    }
-                    _ => argument.to_owned(),
-                });
-        quoted.push_str(&arguments.collect::<Vec<_>>().join(","));
-        (copied, at) = (end, end);
-    }
-    quoted.push_str(&source[copied..]);
-    Cow::Owned(quoted)
+    rewrite_arguments(source, &[NAME], |place, argument| match argument.trim() {
+        bare if !bare.is_empty() && bare.chars().all(is_bare) => format!("\"{bare}\""),
+        text if place > 0 && is_condition(text) => serde_json::Value::from(text).to_string(),
+        _ => argument.to_owned(),
+    })
 }
 
 pub(super) fn lower(call: &CallExpr) -> Result<Happened, String> {

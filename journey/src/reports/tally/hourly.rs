@@ -9,6 +9,7 @@ use crate::action_kind::Destination;
 use crate::event::{ActionOutcome, Event, EventKind};
 use crate::execution::Execution;
 use crate::reason::Reason;
+use crate::split::CONVERTED;
 use crate::time::Time;
 use std::collections::BTreeMap;
 
@@ -97,7 +98,7 @@ impl Occurrence {
                 // Use the same times as the execution filters `started` and `ended`, so that counts and searches agree.
                 EventKind::Started { .. } => (event.occurred, Kind::Entered),
                 EventKind::Ended { outcome, .. } => {
-                    let converted = outcome.as_deref() == Some("converted");
+                    let converted = outcome.as_deref() == Some(CONVERTED);
                     (
                         if by_event_time {
                             event.occurred
