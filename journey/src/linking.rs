@@ -46,9 +46,7 @@ pub struct Link {
     pub into: Identifier,
     /// The merged record's revision. Together with `identifier`, it identifies the merge.
     pub revision: u64,
-    /// The time of the merge.
     pub at: Time,
-    /// The reason for the merge.
     pub cause: LinkCause,
 }
 
@@ -59,7 +57,6 @@ pub enum LinkCause {
     Signal {
         /// The application that sent the signal.
         source: String,
-        /// The signal's ID.
         id: String,
         /// The signal's type.
         kind: String,
@@ -94,7 +91,7 @@ pub struct Latest {
 }
 
 impl Conflict {
-    /// The note for a receipt.
+    /// The message that tells the sender, in the signal's receipt, why the identifier was not linked.
     pub fn note(&self) -> String {
         let (identifier, reason) = (&self.identifier, &self.reason);
         format!("{identifier}{NOT_LINKED}{reason}")
@@ -102,7 +99,6 @@ impl Conflict {
 }
 
 impl Links {
-    /// Whether linking has never touched the customer.
     pub fn is_empty(&self) -> bool {
         *self == Links::default()
     }
@@ -152,7 +148,7 @@ impl Customer {
                 && links.conflicts.iter().all(|c| c.identifier != *identifier))
     }
 
-    /// The key, then the linked identifiers.
+    /// The identifiers that resolve to this customer: their key first, then the linked ones.
     pub fn owned(&self) -> impl Iterator<Item = &Identifier> {
         let linked = self.links.linked.iter().map(|link| &link.identifier);
         std::iter::once(&self.key).chain(linked)

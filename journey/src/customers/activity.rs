@@ -15,15 +15,14 @@ use crate::signal::Signal;
 use crate::time::{Span, Time};
 use std::collections::BTreeMap;
 
-/// How many batch marks a record keeps; a mark shows that a batch has been applied to the customer. Replicas must agree on this
-/// number, so it must not change.
+/// The maximum length of [`Activity::batches`]. Replicas must agree on this number, so it must not change.
 pub const BATCH_MARKS: usize = 32;
-/// Shifting a mark right by this many bits gives its batch number.
+/// Shifting an entry of [`Activity::batches`] right by this many bits gives its batch number.
 pub const MARK_SHIFT: u32 = 36;
 /// The maximum size of [`Activity::filtered`]. Replicas must agree on this number, so it must not change.
 pub const FILTERED_TIMES: usize = 128;
 
-/// Something that is computed from a customer's earlier signals, in any order.
+/// Computes a result from a customer's signal history. Signals may be added in any order.
 pub trait Collector {
     /// The signal types that the collector needs, each with the event time from which it also needs the signals' data.
     fn wanted(&self) -> BTreeMap<String, Time>;
@@ -59,12 +58,14 @@ pub struct Activity {
     pub signals: BTreeMap<String, Occurrences>,
     /// Hashes of the opens and clicks already counted, oldest first; at most [`limits::ENGAGEMENTS`].
     pub engagements: Vec<u64>,
-    /// One mark for each batch applied to this customer, in ascending order. Only the highest [`BATCH_MARKS`] are kept.
+    /// An entry (a *mark*) for each batch operation that has been applied to this customer, in ascending order. Only the highest
+    /// [`BATCH_MARKS`] are kept.
     pub batches: Vec<u64>,
     /// When a signal last passed each `idle` trigger's filter, keyed by a hash of the filter and the instance. Only the
     /// latest [`FILTERED_TIMES`] are kept.
     pub filtered: BTreeMap<u64, Time>,
-    /// The [fingerprint](Watchers::fingerprint) of the watchers for which all history has been read, or 0.
+    /// The [fingerprint](Watchers::fingerprint) of the signal types and filters for which this summary has been backfilled from
+    /// history, or 0 if it has not been.
     pub watchers: u64,
     /// Signal times fetched for a single decision that replays an `idle` timer. They are never stored or merged.
     pub times: ActiveTimes,
@@ -95,7 +96,7 @@ impl Activity {
             && self.batches.is_empty()
     }
 
-    /// Adds signals of one type.
+    /// Extends the first and last times of a signal type to cover `new`.
     pub fn record(&mut self, kind: &str, new: Occurrences) {
         let known = self.signals.entry(kind.to_owned()).or_insert(new);
         known.first = known.first.min(new.first);
@@ -108,7 +109,6 @@ impl Activity {
         known.is_none_or(|known| new.first < known.first || new.last > known.last)
     }
 
-    /// Adds everything that `other` records.
     pub fn merge(&mut self, other: &Activity) {
         for (kind, occurrences) in &other.signals {
             self.record(kind, *occurrences);
@@ -145,7 +145,8 @@ impl Activity {
         }
     }
 
-    /// Adds a merged customer's activity. If the two were summarised for different watchers, marks the result for refilling from history.
+    /// Adds a merged customer's activity. If the two summaries were built for different [`Watchers`], resets the fingerprint so
+    /// that the result is backfilled from history.
     pub(crate) fn absorb(&mut self, other: &Activity) {
         let agree = self.watchers == other.watchers || other.signals.is_empty();
         let watchers = if agree { self.watchers } else { 0 };
@@ -170,7 +171,8 @@ impl Activity {
         self
     }
 
-    /// The latest known time of a signal type, up to `now`. Only a history import has a `now` before recorded signals.
+    /// The latest recorded time of a signal type that is not after `now`. Recorded times can be later than `now` during a history
+    /// import, which sets the clock back.
     pub fn latest(&self, kind: &str, now: Time) -> Option<Time> {
         let known = self.signals.get(kind)?;
         [known.last, known.first].into_iter().find(|t| *t <= now)

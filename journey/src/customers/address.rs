@@ -19,7 +19,7 @@ pub const ADDRESSES: [&str; 2] = ["email", "phone"];
 /// The time given to the customer key, and to identifiers with no recorded arrival, so that any other address counts as newer.
 const OLDEST: Time = Time(i64::MIN);
 
-/// The time given to an address that is only to be used if the customer has no dated address.
+/// The timestamp for an address of unknown age, so that any address with a real timestamp takes precedence.
 pub const UNDATED: Time = Time(0);
 
 impl Signal {
@@ -45,8 +45,8 @@ impl Customer {
             (Some(edited), Some((value, since))) if edited.occurred < since => Some(text(value)),
             (Some(edited), _) => Some(Cow::Borrowed(&edited.value)),
             (None, Some((value, _))) => Some(text(value)),
-            // There is no usable address. Return a placeholder so that conditions can test it, but never an unlinked
-            // address, which belongs to someone else.
+            // There is no usable address. Return a stored placeholder value as it is, so that conditions can test it, but never
+            // an unlinked address, which belongs to someone else.
             (None, None) => (self.identifier(name).map(text).or_else(raw))
                 .filter(|value| !self.was_unlinked(name, &value.to_text())),
         }
@@ -125,7 +125,8 @@ impl Customer {
         }
     }
 
-    /// Decides which addresses are current after absorbing `from`. If the merge had a `target`, its addresses win.
+    /// Decides which addresses are current after `from` has been merged into this record. `target` is the customer whom the
+    /// operator chose to keep, if any, and their addresses win.
     pub(crate) fn settle_addresses(
         &mut self,
         from: &Customer,
@@ -199,8 +200,9 @@ impl Customer {
         }
     }
 
-    /// Whether a new attribute must be ignored, because it would replace an address with a placeholder. A blank value is a
-    /// deliberate removal, unless it would bring back an identifier that the attribute has corrected.
+    /// Whether to ignore a new `email` or `phone` attribute because it would replace a real address with a placeholder. A blank
+    /// value is accepted as a deliberate removal, unless the customer would then fall back to a different address among their
+    /// identifiers.
     pub(crate) fn keeps_address(&self, name: &str, new: &Value) -> bool {
         if !ADDRESSES.contains(&name) || !is_placeholder(name, &new.to_text()) {
             return false;
@@ -220,7 +222,7 @@ impl Customer {
             || links.linked.iter().any(|link| link.identifier.name == name)
     }
 
-    /// The newest usable identifier of a name, and since when the customer has had it.
+    /// The newest usable value of the identifier called `name`, and when the customer acquired it.
     fn usable_identifier(&self, name: &str) -> Option<(&str, Time)> {
         let latest = self.links.latest.get(name);
         let latest = latest.map(|latest| (latest.value.as_str(), latest.began()));
@@ -242,7 +244,7 @@ impl Customer {
 }
 
 impl Latest {
-    /// Since when the customer has had this value.
+    /// When the customer acquired this value.
     fn began(&self) -> Time {
         self.since.unwrap_or(self.occurred)
     }

@@ -28,11 +28,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use survivor::Contest;
 
-/// The circumstances of a merge.
+/// The parameters for merging two customer records.
 #[derive(Clone, Debug)]
 pub struct Merge<'a> {
     pub workspace: &'a str,
-    /// The link from the key that is given up to the one that remains.
+    /// The link from the absorbed customer's key to the surviving customer's key.
     pub link: Link,
     /// The cluster's feature level.
     pub level: u32,
@@ -70,7 +70,7 @@ pub struct Adoption {
     pub executions: Vec<Arc<Execution>>,
     /// The active runs that the merge ends.
     pub superseded: Vec<Superseded>,
-    /// The attributes and early facts that did not fit.
+    /// The names of the attributes and early facts that were dropped because the merged record is full.
     pub left_out: Vec<String>,
     workspace: String,
     /// The goals that either customer has reached, by journey and instance.
@@ -92,7 +92,7 @@ pub struct Superseded {
     pub instance: Option<String>,
     /// The run that ends.
     pub ends: ExecutionId,
-    /// The run that continues, if any.
+    /// The run of the same journey and instance that survives the merge, if any.
     pub continues: Option<ExecutionId>,
     /// True if the run lost to `continues`; false if it ends because the other customer has already finished the journey.
     pub is_rival: bool,
@@ -168,7 +168,8 @@ impl Customer {
         last.map_or(0, |run| run.run)
     }
 
-    /// Whether an early fact would count for the next run.
+    /// Whether a fact kept for `lookback` can still be used, because no run of its journey and instance has started since it
+    /// arrived.
     fn awaits(&self, fact: &EarlyFact) -> bool {
         fact.after == self.last_number(fact)
     }
@@ -266,7 +267,8 @@ pub fn adopt(
     adoption
 }
 
-/// Adopts the runs of one journey and instance. Returns the highest number that it assigned, or 0.
+/// Moves `from`'s runs of one journey and instance to `into`, and renumbers them. Returns the highest new run number, or 0 if no
+/// run moved.
 fn adopt_slot(
     into: &mut Customer,
     from: &Customer,

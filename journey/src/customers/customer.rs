@@ -83,9 +83,9 @@ pub struct Run {
 /// A signal's changes to the customer record. Changes to runs are derived from the executions' events instead.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CustomerChange {
-    /// Identifiers that were not known.
+    /// Identifiers that the record does not have yet.
     pub identifiers: Vec<Identifier>,
-    /// Attributes that are new or newer.
+    /// Attributes to add, or to overwrite with a more recent value.
     pub attributes: BTreeMap<String, Attribute>,
     /// The names of identifiers and attributes that were dropped because the record is full or they nest too deeply.
     pub left_out: Vec<String>,
@@ -108,7 +108,6 @@ pub struct CustomerChange {
 }
 
 impl CustomerChange {
-    /// Whether the change leaves the record as it is.
     pub fn is_empty(&self) -> bool {
         self.identifiers.is_empty() && self.latest.is_empty() && !self.is_remembered()
     }
@@ -254,7 +253,7 @@ impl Customer {
         }
     }
 
-    /// Whether [`Customer::note`] has anything to do for an event.
+    /// Whether an event can change the customer record through [`Customer::note`].
     pub fn heeds(event: &Event) -> bool {
         matches!(
             event.what,

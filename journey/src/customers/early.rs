@@ -15,7 +15,7 @@ pub struct EarlyFact {
     pub journey: String,
     /// The signal's instance; `None` if the fact applies to all instances, or the journey has none.
     pub instance: Option<String>,
-    /// The instance's latest run when the fact arrived. The fact counts only for the run after that one.
+    /// The number of the latest run of this journey and instance when the fact arrived, or 0. Only the next run can use the fact.
     pub after: u32,
     /// The fact's path, as [`FactPath`] writes it.
     pub path: String,

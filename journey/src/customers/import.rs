@@ -10,13 +10,14 @@ use std::sync::Arc;
 /// What an import's signal would do.
 #[derive(Debug)]
 pub struct Effect {
-    /// The record afterwards.
+    /// The customer record as it would be after the import.
     pub customer: Arc<Customer>,
-    /// Whether the record is new, or gets a different value.
+    /// Whether the import would create the record or change one of its values.
     pub changes: bool,
     /// The attributes and identifiers for which the record has no room.
     pub left_out: Vec<String>,
-    /// The journey and time of each entry that is scheduled or moved, by a date or by an audience that changes with time.
+    /// The future journey entries that the import would schedule or reschedule, as (journey, time). They come from date rules and
+    /// time-dependent audiences.
     pub date_entries: Vec<(String, Time)>,
     /// The journeys that the customer is in, and that may react to the new values.
     pub running_journeys: BTreeSet<String>,

@@ -1,5 +1,5 @@
-//! The signals that Sojourn raises about a customer, as journeys see them: notices of `joins` and `leaves`, and the signals of
-//! date entry rules.
+//! Helpers for the signals that Sojourn itself generates: *notices*, which report that a customer joined or left an audience, and
+//! the signals of date entry rules.
 
 use crate::audience::notice_of;
 use crate::compiled::{Compiled, Trigger};
@@ -35,7 +35,8 @@ impl Compiled {
         self.audiences.iter().map(String::as_str).collect()
     }
 
-    /// Whether running executions need this notice, because an exit rule or a transition names it.
+    /// Whether an exit rule or a transition listens for this audience `joined` or `left` signal, so that running executions must
+    /// receive it.
     pub(crate) fn awaits_notice(&self, signal_type: &str) -> bool {
         let is_in = |kinds: &[String]| kinds.iter().any(|kind| kind == signal_type);
         let mut transitions = self.stages.iter().flat_map(|stage| &stage.transitions);
@@ -45,7 +46,7 @@ impl Compiled {
                     Trigger::Any(kinds)
                     | Trigger::All { kinds, .. }
                     | Trigger::Sequence { kinds, .. } => is_in(kinds),
-                    // No other trigger can name a notice.
+                    // The remaining triggers cannot use `joins` or `leaves`.
                     _ => false,
                 }))
     }

@@ -45,13 +45,12 @@ pub struct Plan {
     /// One part for each execution that the signal reaches, starts or is refused by. Empty means `no_match`.
     pub parts: Vec<PlanPart>,
     /// Executions that do not receive the signal, but may read the customer values that it changes. Each gets
-    /// [`crate::decide::Input::Customer`], and joins the decision only if that produces events.
+    /// [`crate::decide::Input::Customer`], and is included in the result only if that produces events.
     pub touched: Vec<Touched>,
     /// Whether a journey that the signal may reach or enter is held or paused, or has its timers held.
     pub meets_hold: bool,
-    /// The changes to the customer record.
     pub change: CustomerChange,
-    /// The record after `change`. Every part is decided against it.
+    /// The customer record with `change` applied, which is what the executions see.
     pub customer: Arc<Customer>,
 }
 
@@ -171,7 +170,8 @@ pub fn plan_capped(
             audiences.begin(Arc::make_mut(&mut customer));
         }
         let had_record = customer.audiences.record().known_since.is_some();
-        // Memberships alone are no reason to create a record.
+        // Report the new memberships only if the customer has been evaluated before, or the signal is an import or a type that an
+        // audience counts. Otherwise they alone would cause a record to be created for an unknown customer.
         if audiences.observe(&mut customer, signal, &change, moment.at) && (had_record || is_asked)
         {
             change.audiences = Some(customer.audiences.clone());
@@ -302,8 +302,8 @@ impl Planning<'_> {
         }
     }
 
-    /// Plans a signal that starts nothing for the only run of a [plain](Catalog::is_plain) journey. The result is that of
-    /// [`Self::journey`], without looking up any definition.
+    /// A fast path for [`Self::journey`] that looks up no definitions. It applies when the signal cannot start a run, and the
+    /// customer has exactly one run of a [plain](Catalog::is_plain) journey.
     fn only_run(&mut self, run: &Run) {
         let journey = run.journey.clone();
         let part = if run.is_active() {
@@ -361,7 +361,7 @@ impl Planning<'_> {
 
     /// Plans the signal for an active run, and returns whether it concerns that run.
     fn existing(&mut self, customer: &Customer, run: &Run, state: JourneyState) -> bool {
-        // The run's own version defines its instance key.
+        // Evaluate the instance key with the version that the run is on, which may not be the live one.
         let compiled = self.catalog.version(&run.journey, run.version);
         let instance = compiled
             .as_ref()

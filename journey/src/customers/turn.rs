@@ -36,20 +36,21 @@ use std::vec::IntoIter;
 
 /// The result of [`prepare`].
 pub enum Prepared {
-    /// The outcome depends on the executions.
+    /// The caller must ask the affected executions (see [`Turn::next_question`]), and then call [`Turn::finish`].
     Ask(Turn),
-    /// The outcome is already known.
+    /// The turn is complete, and no execution needs to be asked.
     Done(Outcome),
 }
 
-/// A turn that is collecting the answers of its executions.
+/// An input whose processing is in progress, while each affected execution decides its events.
 pub struct Turn {
-    /// The changes so far.
+    /// The changes to the record and to the executions that have answered so far.
     pub changes: Box<Changes>,
     purpose: Purpose,
     planned: IntoIter<PlanPart>,
     touched: IntoIter<ExecutionKey>,
-    /// Whether all `planned` executions have been asked, so that answers now come from the `touched` ones.
+    /// Set once every execution in `planned` has been asked. The rest, in `touched`, only learn that the customer record has
+    /// changed.
     is_touching: bool,
     /// The record that executions see, if it differs from the one in `changes`. It adds the split groups assigned
     /// earlier in this turn, or the times fetched for [`Need::Times`].
@@ -62,7 +63,7 @@ enum Purpose {
     Signal,
     /// An audience notice or date signal, and the outcome to return if no journey reacts to it.
     Notice(Box<(Signal, Outcome)>),
-    /// A signal that has waited for a paused journey.
+    /// A signal that was queued while its journey was paused, and is now being released.
     Waited(Box<Signal>),
     /// The exits of a customer who has left an audience without a notice.
     Departure,
@@ -260,7 +261,8 @@ impl Turn {
         }
     }
 
-    /// The signal that [`Input::Audiences`] has found due. The executions receive it as their input.
+    /// The audience notice or date signal that came due, if this turn is for [`Input::Audiences`]. The executions receive it as
+    /// their input.
     pub fn notice(&self) -> Option<&Signal> {
         match &self.purpose {
             Purpose::Notice(notice) => Some(&notice.0),
@@ -268,7 +270,8 @@ impl Turn {
         }
     }
 
-    /// The signal that has waited for a paused journey. The executions receive it, but it has already been recorded.
+    /// The signal being released from a paused journey's queue, if any. The executions receive it as their input, but it was
+    /// already recorded when it arrived.
     pub fn waited(&self) -> Option<&Signal> {
         match &self.purpose {
             Purpose::Waited(signal) => Some(signal),
@@ -276,7 +279,7 @@ impl Turn {
         }
     }
 
-    /// The parts of the plan that are still to come.
+    /// The planned executions that [`Turn::next_question`] has not reached yet.
     pub fn planned(&self) -> &[PlanPart] {
         self.planned.as_slice()
     }
@@ -302,7 +305,7 @@ impl Turn {
         })
     }
 
-    /// Takes the answer to the current question, and the execution's new state.
+    /// Records an execution's answer to the last [`Question`]: its events in `part`, and its new state in `after`.
     pub fn answer(&mut self, part: DecisionPart, after: Option<Arc<Execution>>) {
         if self.is_touching {
             if part.events.is_empty() {
@@ -323,7 +326,8 @@ impl Turn {
         self.changes.executions.extend(after);
     }
 
-    /// Remembers the event time of the signal that has ended a run, for comparison with [late] entries.
+    /// For each run that a signal ended in this turn, records that signal's event time, so that an older entry signal arriving
+    /// [late] cannot restart the journey.
     fn note_endings(&mut self, catalog: &dyn Catalog, input: Input<'_>) {
         let changes = &self.changes;
         let endings = changes.parts.iter().filter_map(|part| {
@@ -377,7 +381,7 @@ impl Turn {
             }
             (Purpose::Command, _, Some(why)) => return Outcome::Refused(why.to_owned()),
             (Purpose::Command | Purpose::Effect, None, _) => return Outcome::Unchanged,
-            // A signal that waited, or a replayed timer, has its own time, which all of its events share.
+            // Take the event time from the events: for a queued signal or a replayed timer, it is earlier than now.
             (Purpose::Command | Purpose::Effect, Some(first), _) => {
                 changes.moment.occurred = first.occurred
             }

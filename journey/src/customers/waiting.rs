@@ -1,7 +1,8 @@
-//! The entries that wait in a customer's record while their journey is paused.
+//! Entry signals that are queued in a customer's record while their journey is paused.
 //!
-//! The customer's later signals wait behind an entry, because one of them may be the purchase that ends the run. Once the
-//! journey is active, the [turn](crate::turn) takes them in order for each run, with the version and the caps that apply then.
+//! The customer's later signals are queued behind the entry, because one of them, such as a purchase, may end the run that it
+//! starts. Once the journey is active again, a [turn](crate::turn) delivers them to each run in order, using the version and caps
+//! in force at that time.
 
 mod queue;
 
@@ -15,7 +16,7 @@ use crate::signal::{Identifier, Signal};
 use crate::time::Time;
 use std::collections::BTreeSet;
 
-/// The type that marks a lost signal's place in a queue. Senders cannot use its prefix, and no run receives it.
+/// The signal type of the marker left when a full queue drops a signal. Senders cannot use its prefix, and no run receives it.
 const GAP: &str = "customer.signal_lost";
 
 /// How a journey treats entries during and after a deactivation. The catalog positions are 0 below feature level 10.
@@ -25,18 +26,19 @@ pub struct Pause {
     pub entries_wait: bool,
     /// The catalog position of the journey's last change of state.
     pub position: u64,
-    /// Entries that began to wait before this position are discarded.
+    /// Entries that were queued before this catalog position are discarded instead of starting a run.
     pub discarded: u64,
 }
 
-/// A signal that waits for one journey.
+/// A signal that is queued in a customer's record until a paused journey can take it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Waiting {
     pub journey: String,
     pub signal: Signal,
-    /// If the signal may start a run, the [`Pause::position`] at its arrival.
+    /// Set if the signal may start a run. Holds the journey's [`Pause::position`] when the signal arrived.
     pub entry: Option<u64>,
-    /// The hashes of the runs that have received the signal, or whose entry came after it.
+    /// The hashes of the runs that must not get this signal, because they have already received it or were started by a later
+    /// one.
     pub received: Vec<u64>,
     /// When the signal arrived.
     pub at: Time,
@@ -98,9 +100,9 @@ pub struct Taken {
     pub received: Vec<u64>,
     /// The run that the signal started, which must not receive this signal or earlier ones from the queue.
     pub started: Option<u64>,
-    /// Whether the signal has had its chance to start a run.
+    /// Whether this step tried the signal as an entry, so that it must not start a run later.
     pub spends_entry: bool,
-    /// The signals that no run needs any more.
+    /// The indexes of the signals to remove from the queue, because no run needs them any more.
     pub removed: Vec<u32>,
 }
 
@@ -109,7 +111,7 @@ pub struct Taken {
 pub struct EntryChange {
     /// Additions to [`Customer::waiting`].
     pub added: Vec<Waiting>,
-    /// The progress of one journey's queue.
+    /// The step taken in releasing a journey's queued signals, if any.
     pub taken: Option<Taken>,
     /// The held journeys that refused an entry, each with its [`Pause::position`].
     pub refused: Vec<(String, u64)>,
@@ -176,7 +178,7 @@ impl Customer {
         self.waiting_for(journey).map(weight).sum()
     }
 
-    /// Joins the queues of two customers.
+    /// Adds a merged customer's queued signals, keeping the queue in order of arrival.
     pub(crate) fn absorb_waiting(&mut self, other: &Customer) {
         self.waiting.extend(other.waiting.iter().cloned());
         self.waiting.sort_by_key(|waiting| waiting.at);

@@ -59,7 +59,7 @@ pub enum Input<'a> {
     /// A signal for another execution changed the customer record. Only rules that need no signal are evaluated, and there
     /// are no events if none applies.
     Customer,
-    /// A timer came due. Stale and early ones change nothing.
+    /// A timer came due. It is ignored if it has been cancelled or rescheduled, or is not due yet.
     Timer {
         /// The visit that the timer belongs to; 0 for a timer of the whole execution.
         visit: u32,
@@ -70,11 +70,10 @@ pub enum Input<'a> {
     ActionResult {
         /// The number of the event that created the action.
         action: u64,
-        /// Which attempt, from 1.
+        /// The attempt number, starting at 1.
         attempt: u32,
         result: AttemptResult,
     },
-    /// An operator's command.
     Command(&'a Command),
     /// Processes one signal or timer that was queued during a hold. If none is left, re-evaluates the conditions, which
     /// is also how an execution reacts to imported history.
@@ -151,14 +150,14 @@ pub enum CommandKind {
     },
     /// Makes a failed action pending again, with a new series of attempts.
     RetryAction {
-        /// The number of the action.
+        /// The number of the event that created the action.
         action: u64,
         /// Whether to use a new idempotency key, in case the receiver has recorded the old one as processed.
         new_key: bool,
     },
     /// Abandons a failed action.
     SkipAction {
-        /// The number of the action.
+        /// The number of the event that created the action.
         action: u64,
     },
     /// Retries every failed action.
@@ -170,14 +169,14 @@ pub enum CommandKind {
     SkipFailed,
     /// Assigns or releases a task.
     ClaimTask {
-        /// The number of the action.
+        /// The number of the event that created the task.
         action: u64,
         /// The new assignee, or empty to release the task.
         to: String,
     },
     /// Completes a task, or marks it as failed.
     CompleteTask {
-        /// The number of the action.
+        /// The number of the event that created the task.
         action: u64,
         /// The task's result, or the reason why it failed.
         result: Result<Value, String>,
@@ -227,7 +226,7 @@ impl CommandKind {
     }
 }
 
-/// The time and circumstances of a decision.
+/// The times, journey state and feature level with which an input is processed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Moment {
     /// The processing time, by the shard owner's clock.
@@ -240,7 +239,7 @@ pub struct Moment {
     pub level: u32,
     /// Whether the input is imported history, which is decided as of `occurred` and causes no actions.
     pub history: bool,
-    /// Whether the input is a signal that has [waited](crate::waiting) in the customer's record.
+    /// Whether the input is a signal that was [queued](crate::waiting) while its journey was paused.
     pub waited: bool,
     /// The trace context of the signal that is being decided.
     pub trace: Option<TraceParent>,
@@ -396,7 +395,8 @@ pub(crate) struct DecisionBuilder<'a> {
     changed: bool,
     /// Whether the current signal may have changed customer data that the journey reads.
     customer_new: bool,
-    /// Timers that came due during a hold precede this input, so they must keep their due times and fire on release.
+    /// Set when the customer changes during a hold. Timers that are already queued came due before the change, so they must not
+    /// be rescheduled.
     due_stays: bool,
     /// Whether a timer is firing, so that an execution which ends now counts as timed out.
     by_timer: bool,
@@ -413,7 +413,6 @@ pub(crate) struct DecisionBuilder<'a> {
 pub(crate) struct EvaluationFailed;
 
 impl<'a> DecisionBuilder<'a> {
-    /// Whether the cluster may use a feature.
     fn has(&self, feature: Feature) -> bool {
         feature.is_available_at(self.level)
     }
@@ -463,7 +462,6 @@ impl<'a> DecisionBuilder<'a> {
         deciding
     }
 
-    /// Completes the decision and returns its events.
     pub(crate) fn finish(mut self) -> Vec<Event> {
         self.complete();
         self.events
@@ -471,7 +469,7 @@ impl<'a> DecisionBuilder<'a> {
 
     fn complete(&mut self) {
         self.exit_if_departed();
-        // An input without events changes nothing at all.
+        // An input that produced no events must leave the execution untouched, so skip the cleanup below.
         if self.events.is_empty() {
             return;
         }

@@ -39,7 +39,7 @@ pub enum EventKind {
     },
     /// A fact was set.
     Fact {
-        /// `Books.Invoice.Status`, as [`crate::compiled::FactPath`] writes it.
+        /// The fact's dotted path, such as `Books.Invoice.Status`; see [`crate::compiled::FactPath`].
         path: String,
         value: Value,
         /// Whether the value differs from the one before.
@@ -58,14 +58,15 @@ pub enum EventKind {
     Kept { name: String, value: Value },
     /// A pattern (`all`, `sequence`, `absent … after`) of the current visit saw one of its signals.
     Seen {
-        /// The transition's place.
+        /// The transition's path in the journey definition.
         place: String,
         /// The index of the signal's type in the pattern.
         step: u32,
     },
-    /// Partial progress of a pattern fell out of its window and was dropped.
+    /// An `all`, `sequence` or `absent` trigger's progress was discarded, because its `within` window closed or it had recorded
+    /// too many signals.
     Forgotten {
-        /// The transition's place.
+        /// The transition's path in the journey definition.
         place: String,
     },
     /// The execution moved to a stage, starting a new visit.
@@ -82,7 +83,7 @@ pub enum EventKind {
     Migrated(Box<Migrated>),
     /// A transition without `to` was taken. Its actions follow, and the visit continues.
     Acted {
-        /// The transition's place.
+        /// The transition's path in the journey definition.
         place: String,
     },
     /// A timer was removed without firing, because the date of its reminder or `at` trigger has changed or been
@@ -93,7 +94,6 @@ pub enum EventKind {
         place: String,
         round: u32,
     },
-    /// A timer was armed.
     TimerArmed(Timer),
     /// A timer fired and was removed.
     TimerFired {
@@ -108,7 +108,7 @@ pub enum EventKind {
     Attempted {
         /// The number of the event that created the action.
         action: u64,
-        /// How many attempts have been used up, this one included if it counts.
+        /// The number of attempts used so far. A deferred or postponed attempt does not increase it.
         attempt: u32,
         error: String,
         /// When the next attempt is due.
@@ -164,7 +164,7 @@ pub enum EventKind {
     },
     /// A stage deadline passed. The execution is overdue until the visit ends.
     Overdue {
-        /// The deadline's place.
+        /// The deadline's path in the journey definition.
         place: String,
     },
     /// `stalled_after` passed. The execution is stalled until the visit ends.
@@ -176,7 +176,7 @@ pub enum EventKind {
         /// The number of the failed action, if that is the cause.
         action: Option<u64>,
     },
-    /// An incident is over.
+    /// An incident was resolved, manually or automatically.
     IncidentCleared {
         /// The number of the event that raised the incident.
         incident: u64,
@@ -215,11 +215,11 @@ pub enum EventKind {
         kind: String,
         reason: String,
     },
-    /// A signal waits for the hold to end.
+    /// A signal was queued, to be processed once the execution is no longer held.
     SignalWaits(Box<Signal>),
     /// The oldest queued signal was removed from the queue and processed.
     SignalTaken,
-    /// A due timer waits for the hold to end.
+    /// A timer came due during a hold, and was queued to fire afterwards.
     TimerWaits {
         /// The visit that the timer belongs to; 0 for a timer of the whole execution.
         visit: u32,
@@ -262,32 +262,27 @@ pub struct By {
     pub reason: String,
 }
 
-/// The cause of a move.
+/// The cause of a move. `place` is the path of the transition, deadline or split group in the journey definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cause {
     /// A transition taken by a signal.
     Signal {
-        /// The transition's place.
         place: String,
     },
     /// An automatic transition whose condition became true.
     Condition {
-        /// The transition's place.
         place: String,
     },
     /// A timed transition, such as `absent`, `after` or `at`.
     Timer {
-        /// The transition's place.
         place: String,
     },
     /// A stage or journey deadline.
     Deadline {
-        /// The deadline's place.
         place: String,
     },
     /// A split sent the customer to their group's stage.
     Split {
-        /// The group's place.
         place: String,
     },
     /// A manual move.

@@ -84,7 +84,6 @@ impl Execution {
     }
 }
 
-/// Applies one event to the state.
 pub fn evolve(state: &mut Execution, event: &Event) {
     state.next = event.number.saturating_add(1);
     let stamp = Stamp {
@@ -230,8 +229,8 @@ pub fn evolve(state: &mut Execution, event: &Event) {
         }
         EventKind::GoalReached { within, stage } => {
             state.goal = Some(event.occurred);
-            // `stage` is set only from feature level 9. Older events must produce the same state as before, so they
-            // leave this unset.
+            // `stage` is set only from feature level 9. Older events must produce the same state as before, so they leave
+            // `goal_in_time` unset.
             state.goal_in_time = stage.is_some().then_some(*within);
         }
         EventKind::Credited {
@@ -400,7 +399,7 @@ fn fail(state: &mut Execution, number: u64, attempts: u32, error: &str, at: Time
     }
 }
 
-/// Makes a failed action pending again. It is inserted by number, so it still precedes the rest of its list.
+/// Makes a failed action pending again. It is reinserted in event order, so it still runs before the later actions in its list.
 fn retry(state: &mut Execution, number: u64, new_key: Option<u64>) {
     while let Some(place) = state.failed.iter().position(|f| f.number == number) {
         let failed = state.failed.remove(place);

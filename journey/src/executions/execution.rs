@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 
 pub use crate::notes::VARIABLE_SINCE;
 
-/// The status of an execution.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr,
 )]
@@ -63,7 +62,6 @@ pub struct Execution {
     pub visit: Visit,
     /// The facts that the journey mentions, by path, and the internal [notes](crate::notes).
     pub facts: BTreeMap<String, Fact>,
-    /// Variables by name.
     pub vars: BTreeMap<String, Value>,
     /// The values stored by transitions' `keep`, by name.
     pub kept: BTreeMap<String, Value>,
@@ -88,11 +86,11 @@ pub struct Execution {
     pub goal: Option<Time>,
     /// Whether the goal was reached within its window. `None` until it is reached, and if that was below feature level 9.
     pub goal_in_time: Option<bool>,
-    /// The experiments that this run counts in.
+    /// The customer's group in each experiment whose results include this run.
     pub experiments: Vec<Assigned>,
     /// Who put the execution on hold, and why.
     pub hold: Option<By>,
-    /// Signals that wait for the hold to end, in order.
+    /// The signals queued during a hold, oldest first.
     pub waiting: Vec<Signal>,
 }
 
@@ -128,7 +126,7 @@ impl Execution {
         !self.is_ended() || !self.owed.is_empty() || !self.failed.is_empty()
     }
 
-    /// Whether the queue of waiting signals can take another.
+    /// Whether `signal` can be queued without exceeding the limits on count and size.
     pub fn has_room_for(&self, signal: &Signal) -> bool {
         let size = self.waiting.iter().map(Signal::size).sum::<usize>() + signal.size();
         self.waiting.len() < crate::limits::WAITING_SIGNALS && size <= crate::limits::WAITING_BYTES
@@ -162,7 +160,7 @@ impl Execution {
     }
 }
 
-/// The value of a fact.
+/// A fact's current value, and when it was set.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fact {
     pub value: Value,
@@ -189,11 +187,9 @@ pub enum TimerKind {
     Delay,
     /// A repeated action.
     Repeat,
-    /// `stalled_after`.
+    /// The timer for a stage's `stalled_after`.
     Stalled,
-    /// A stage deadline.
     StageDeadline,
-    /// A journey deadline.
     JourneyDeadline,
     /// The next round of a reminder.
     Reminder,
@@ -205,7 +201,7 @@ pub struct Timer {
     /// The visit that the timer belongs to; 0 for a timer of the whole execution. A timer of an earlier visit is stale.
     pub visit: u32,
     pub kind: TimerKind,
-    /// The timer's place in the journey.
+    /// The path, in the journey definition, of the rule that armed the timer.
     pub place: String,
     /// When the timer is due (processing time).
     pub due: Time,
@@ -226,7 +222,7 @@ pub struct Timer {
 pub struct Owed {
     /// The number of the event that created the action.
     pub number: u64,
-    /// The event number in its idempotency key. Equals `number` unless a manual retry asked for a new key.
+    /// The event number in the action's idempotency key. Equals `number` unless a manual retry asked for a new key.
     pub key: u64,
     pub action: Action,
     /// The total number of failed attempts.
@@ -264,7 +260,7 @@ pub struct Unrendered {
 pub struct Failed {
     /// The number of the event that created the action. Commands identify the action by this number.
     pub number: u64,
-    /// The event number in its idempotency key. Equals `number` unless a manual retry asked for a new key.
+    /// The event number in the action's idempotency key. Equals `number` unless a manual retry asked for a new key.
     pub key: u64,
     pub action: Action,
     /// The total number of attempts.

@@ -98,12 +98,13 @@ pub struct MovedNote {
     pub from: String,
     /// The place in the new version.
     pub to: String,
-    /// The note's new value.
+    /// The encoded progress, with any reminder rounds renumbered for the new version.
     pub value: Value,
 }
 
 impl Migration {
-    /// Whether the migration applies to an execution: it is running on the old version, and its customer is in the share.
+    /// Whether the migration applies to an execution: it is running on the old version, and its customer falls within the `share`
+    /// percentage.
     pub fn selects(&self, workspace: &str, execution: &Execution) -> bool {
         // Use the key that the execution started with, so that a merge cannot move it into or out of the share.
         let origin = execution.origin.as_deref();

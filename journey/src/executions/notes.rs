@@ -30,14 +30,15 @@ pub enum NoteKey<'a> {
     PreviousStage,
     /// Whether imported history has changed the customer since the execution last tried its conditions.
     Wake,
-    /// The arrival times of the waiting signals whose senders gave no time.
+    /// The arrival times of the queued signals that were sent without an event time.
     Untimed,
-    /// Marks the actions that a timer created when a queued signal was about to end the stage, such as a reminder for a
-    /// cart that was bought during a pause. They run from the event number in the value up to the note's own event.
+    /// Marks a timer's actions as obsolete because a queued signal was about to end the stage, such as a cart reminder when the
+    /// purchase arrived while the journey was paused. Covers the actions from the event number stored in the note up to the
+    /// note's own event.
     Answered,
     /// Marks an execution that a public form started.
     FromForm,
-    /// The email address with which a broadcast's recipient began to wait for their local time.
+    /// A broadcast recipient's email address at enrolment, stored if their email waits for a local send time.
     EntryAddress,
 }
 
@@ -87,7 +88,7 @@ impl<'a> NoteKey<'a> {
 pub enum Progress {
     /// For an `idle` trigger: the number of a visit, and the latest activity during it.
     Active(u32, Time),
-    /// For an `all` trigger: the entries that each counted signal fits, one bit each.
+    /// For an `all` trigger: one bit set per counted signal, showing which entries of the `all` list it matches.
     Matched(Vec<u64>),
     /// For a reminder: a date, and the rounds that have been sent for it.
     Reminded(Time, Vec<u32>),
@@ -219,7 +220,8 @@ impl Execution {
         self.facts.get(&key.path())
     }
 
-    /// The address with which a broadcast's recipient entered. An email that was created on entry has it, and needs no note.
+    /// A broadcast recipient's email address at enrolment. If the email was created straight away, no note was stored, and the
+    /// address comes from that pending email.
     pub fn entry_address(&self) -> Option<&str> {
         match self.note(NoteKey::EntryAddress).map(|note| &note.value) {
             Some(Value::String(address)) => Some(address),

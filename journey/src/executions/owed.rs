@@ -68,8 +68,8 @@ pub fn next_replay(
         .min_by_key(|t| t.due)
 }
 
-/// The earliest timer that imported history left overdue by `until`, among a customer's executions. A held execution's
-/// timers are marked as waiting, and its release fires them.
+/// Among a customer's executions, the earliest timer that imported history left overdue and that was due by `until`. Skips timers
+/// that are queued by a hold, which fire when it ends.
 pub fn earliest_replay<'a>(
     executions: impl Iterator<Item = &'a Execution>,
     until: Time,
@@ -84,8 +84,9 @@ pub fn next_due(state: &Execution) -> Option<Time> {
     next_timer(state).map(|t| t.due)
 }
 
-/// The actions that can run now. Those in one list of one decision run in sequence. Different lists, rounds and visits are
-/// independent, so a failing delivery blocks only the actions that the author put after it.
+/// The pending actions that can run now. Actions created together from one list, such as a stage's `enter`, run in sequence.
+/// Different lists, rounds and visits are independent, so a failing delivery blocks only the actions that the author put after
+/// it.
 pub fn ready(state: &Execution) -> impl Iterator<Item = &Owed> {
     let all = state.owed.iter();
     all.filter(|owed| predecessors(state, owed).next().is_none())

@@ -11,7 +11,7 @@ use std::fmt;
 #[strum(serialize_all = "lowercase")]
 pub enum Fate {
     Moved {
-        /// The stage before.
+        /// The stage that the execution left.
         from: String,
         /// The stage reached after any automatic moves.
         to: String,
@@ -31,11 +31,11 @@ pub enum Fate {
     Exited {
         /// The stage that the execution was in.
         stage: String,
-        /// The outcome of the rule.
+        /// The exit rule's `outcome`.
         outcome: Option<String>,
     },
-    /// There was no move, and no value changed. This includes a signal that only advances a pattern or cancels an absence,
-    /// although the timeline does not show that as unmatched.
+    /// The signal caused no move and changed no value. Receipts also use this for a signal that only advances an `all` or
+    /// `sequence` trigger or cancels an `absent` one, although the timeline gets no `Unmatched` event for it.
     Unmatched,
     /// The signal is queued until a hold ends.
     Held,
@@ -53,7 +53,7 @@ impl Fate {
     }
 }
 
-/// `moved offer_sent -> accepted`, `started submitted`, `refused: …`.
+/// Formats a result such as `moved offer_sent -> accepted`, `started submitted` or `refused: …`.
 impl fmt::Display for Fate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.word())?;

@@ -49,7 +49,7 @@ pub struct Lead {
     pub(crate) calendar: jiff::Span,
     /// Hours, minutes and seconds.
     pub(crate) exact: Span,
-    /// Replaces the local time of day.
+    /// A fixed local time of day, used instead of the date's own.
     pub(crate) at: Option<civil::Time>,
 }
 

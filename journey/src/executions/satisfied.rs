@@ -26,7 +26,7 @@ pub(crate) fn awaits_condition(
     })
 }
 
-/// Whether a transition is waiting only for its condition.
+/// Whether a transition is automatic or its trigger has fired in this visit, so that only `when` can still block it.
 pub(crate) fn satisfied(
     transition: &Transition,
     state: &Execution,

@@ -15,7 +15,7 @@ pub struct Split {
     pub name: String,
     /// The groups, in the author's order. Their shares add up to [`DRAWS`].
     pub groups: Vec<Group>,
-    /// What the report compares besides the goal.
+    /// The metrics that the experiment's report compares between groups, in addition to the goal.
     pub metrics: Vec<Metric>,
 }
 
@@ -69,7 +69,7 @@ impl Split {
         self.groups.iter().filter(|group| group.share > 0)
     }
 
-    /// The group that the others are compared with: the holdout, or else the first group. Closed groups are skipped.
+    /// The group that the others are compared with: the holdout, or else the first group. Groups with a share of 0 are skipped.
     pub fn baseline(&self) -> Option<&Group> {
         let holdout = self.open_groups().find(|group| group.holdout);
         holdout.or_else(|| self.open_groups().next())
@@ -117,7 +117,6 @@ impl Compiled {
 pub struct Assigned {
     /// The split's name.
     pub split: String,
-    /// The customer's group.
     pub group: String,
     /// The journey version that assigned the group, which determines the reporting period.
     pub version: u32,
@@ -138,7 +137,7 @@ pub fn counts_from(split: Time) -> Time {
     Time(split.0 - split.0.rem_euclid(1_000_000))
 }
 
-/// The goal of one assignment.
+/// What a customer must reach, and by when, to count as a success in an experiment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Target {
     /// The stage to reach; `None` for the outcome [`CONVERTED`].
@@ -196,8 +195,8 @@ impl Customer {
             .get(&(journey.to_owned(), split.to_owned()))
     }
 
-    /// A copy that has the assignments among these events, or `None` if there are none. When one decision covers several
-    /// executions, each must see the assignments of those before it, or the customer would be counted twice.
+    /// A copy of the customer with the split assignments in `events` applied, or `None` if there are none. When one signal
+    /// reaches several executions, each must see the earlier ones' assignments, or the experiment would count the customer twice.
     pub fn with_assignments(&self, journey: &str, events: &[Event]) -> Option<Customer> {
         let mut after: Option<Customer> = None;
         for event in events {

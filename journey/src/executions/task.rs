@@ -43,12 +43,12 @@ fn cancel(owed: &Owed, why: &str) -> EventKind {
     }
 }
 
-/// Whether the journey itself cancelled the action, so that its outcome is not an input from outside.
+/// Whether an outcome means that the journey cancelled a task itself, rather than a person or receiver reporting a result.
 pub fn is_cancellation(outcome: &ActionOutcome) -> bool {
     matches!(outcome, ActionOutcome::Skipped { reason } if Reason::of(reason) == Reason::Cancelled)
 }
 
-/// The form in which outcomes are compared.
+/// Normalises an outcome so that comparisons ignore case and surrounding spaces.
 pub(crate) fn comparable(text: &str) -> String {
     text.trim().to_lowercase()
 }
@@ -110,7 +110,8 @@ impl<'a> Task<'a> {
         let Some(ended) = execution.ended else {
             return left.then(|| "customer left the stage".to_owned());
         };
-        // A task that the ending itself opened is meant to be done after the journey.
+        // A task opened as the execution ended, for example by a `leave` action, is meant to be done afterwards, so the ending
+        // does not make it stale.
         let cut_short = execution.status != Status::Completed && opened < ended.at;
         (left || cut_short).then(|| match &execution.outcome {
             Some(outcome) => format!("journey ended as {}", outcome.replace('_', " ")),

@@ -32,7 +32,6 @@ pub struct Explanation {
     pub since: Time,
     /// The processing time at which this visit began. Deadlines count from here.
     pub decided: Time,
-    /// The number of this visit.
     pub visit: u32,
     /// The transitions, in order of precedence.
     pub ways: Vec<Way>,
@@ -42,7 +41,7 @@ pub struct Explanation {
     pub deadlines: Vec<Deadline>,
     /// Who put the execution on hold, and why.
     pub held: Option<By>,
-    /// Signals and due timers that wait for the hold to end.
+    /// The number of signals and due timers that are queued because of a hold.
     pub waiting: usize,
     /// The places of the pending actions.
     pub owed: Vec<String>,
@@ -70,7 +69,7 @@ pub struct Way {
     pub opens_at: Option<Time>,
     /// The paths that `when` reads but that have no value yet, as written.
     pub missing: Vec<String>,
-    /// The missing values that arrived before the execution started.
+    /// The paths in `missing` whose values did arrive, but before the execution started.
     pub too_early: Vec<String>,
     /// Whether the trigger's `within` has passed in this visit.
     pub is_closed: bool,
@@ -97,7 +96,6 @@ pub enum Waiting {
         /// The end of the period; `None` if it has not started, or the signal has arrived.
         until: Option<Time>,
     },
-    /// A point in time.
     Time {
         /// `None` if the time is not known yet, or passed without the transition being taken.
         at: Option<Time>,
@@ -339,8 +337,8 @@ impl Asking<'_> {
         };
         let seen = self.state.patterns.get(place);
         let saw = |step: usize| seen.is_some_and(|s| s.iter().any(|s| s.step as usize == step));
-        // A completed pattern waits only for its condition or, if that reads the signal, for another signal that satisfies
-        // it.
+        // An `all` or `sequence` trigger that has all its signals waits only for `when`. If `when` needs a signal to be true, it
+        // waits for another matching signal instead.
         let whole = |again: &[String]| match &transition.when {
             Some(when) if when.never_holds_without("signal") => {
                 again.iter().map(|k| signal(k, None)).collect()
@@ -463,7 +461,7 @@ impl Asking<'_> {
     }
 }
 
-/// When a pattern's window closed, if it has.
+/// When the `within` window of an `all` or `sequence` trigger closed; `None` if it has none or is still open.
 pub(crate) fn past(waits_for: &[Waiting], now: Time) -> Option<Time> {
     waits_for.iter().find_map(|w| match w {
         Waiting::Signal { until, .. } => until.filter(|until| *until < now),

@@ -74,7 +74,7 @@ impl Settings {
     }
 }
 
-/// Explains that one of two customers was unlinked from the other; `None` if neither was.
+/// The reason to keep two customers apart if one was unlinked from the other; otherwise `None`.
 pub fn were_unlinked(ours: &Customer, theirs: &Customer) -> Option<String> {
     unlinked(ours, theirs).or_else(|| unlinked(theirs, ours))
 }

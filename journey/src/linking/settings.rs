@@ -21,8 +21,8 @@ pub struct Settings {
 pub struct Route {
     /// The signal's first usable value for each name in [`Settings::names`], strongest first. Never empty.
     pub identifiers: Vec<Identifier>,
-    /// The first usable identifier in the sender's order. If the signal was also sent before linking was turned on,
-    /// this customer processed it.
+    /// The first usable identifier in the order sent. Without linking, the signal would go to this identifier's customer, who
+    /// therefore has any copy sent before linking was turned on.
     pub first: Identifier,
     /// A note for each identifier that was dropped.
     pub notes: Vec<String>,
@@ -110,14 +110,14 @@ impl Settings {
         self.names.iter().position(|listed| listed == name)
     }
 
-    /// Whether the identifier has a listed name and a value that identifies nobody.
+    /// Whether the identifier's name is in [`Settings::names`], but its value is a placeholder or is ignored.
     pub fn is_junk(&self, identifier: &Identifier) -> bool {
         self.rank(&identifier.name).is_some()
             && (is_placeholder(&identifier.name, &identifier.value)
                 || self.ignored.contains(identifier))
     }
 
-    /// Whether the identifier has a listed name and a usable value.
+    /// Whether the identifier's name is in [`Settings::names`], and its value is neither a placeholder nor ignored.
     pub fn is_linkable(&self, identifier: &Identifier) -> bool {
         self.rank(&identifier.name).is_some() && !self.is_junk(identifier)
     }

@@ -86,7 +86,8 @@ fn reads_only_signal(expression: &Expression) -> bool {
         && !expression.uses("customer")
 }
 
-/// The latest signal that counts for an `idle` trigger. `certain` and `possible` differ only if the summary cannot apply all its tests.
+/// The time of the customer's latest activity for an `idle` trigger. `certain` and `possible` can differ when the [`Activity`]
+/// summary cannot tell whether a signal passed the trigger's `where` and matched the instance.
 #[derive(Clone, Copy)]
 pub(crate) struct LastActive {
     /// The latest signal that is known to count.
@@ -117,7 +118,8 @@ impl Activity {
         let key = filter.key();
         let own = self.filtered.get(&instance_entry(key, instance)).copied();
         let matched = own.max(self.filtered.get(&key).copied());
-        // An entry that was dropped for lack of room is no later than any that remains.
+        // A full `filtered` map evicts its oldest entry. This trigger's entry may have been evicted, in which case its time was
+        // no later than the oldest that remains.
         let dropped = self.filtered.values().copied().min();
         let dropped = dropped.filter(|_| self.filtered.len() >= FILTERED_TIMES);
         LastActive {

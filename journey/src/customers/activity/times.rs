@@ -1,4 +1,5 @@
-//! The times of single signals, which show whether a customer stayed active between an imported visit and their latest signal.
+//! Collects the time of each signal that could restart an `idle` timer. A history import needs them all to tell whether the
+//! customer was ever inactive for a whole period.
 
 use super::filter::{Filter, instance_entry};
 use super::{Collector, NO_DATA};
@@ -15,7 +16,7 @@ use std::sync::Arc;
 /// The event times of the signals that may count as activity, keyed by the `idle` trigger's place in the definition.
 pub type ActiveTimes = BTreeMap<String, BTreeSet<Time>>;
 
-/// Collects the activity of one execution's current visit.
+/// Collects the times of the signals that may restart the `idle` triggers of an execution's current visit.
 #[derive(Debug)]
 pub struct Times {
     compiled: Arc<Compiled>,

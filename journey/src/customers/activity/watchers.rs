@@ -19,9 +19,9 @@ type Source = (Arc<Compiled>, usize, usize);
 /// The signal types and `idle` filters that every customer's [`Activity`] must track.
 #[derive(Clone, Debug, Default)]
 pub struct Watchers {
-    /// The filters on each type, by key.
+    /// The `idle` filters for each watched signal type, keyed by [`Filter::key`].
     by_type: BTreeMap<String, BTreeMap<u64, Source>>,
-    /// The high half identifies the filters, and the low half the types.
+    /// The upper 32 bits are a hash of the filters, and the lower 32 bits a hash of the signal types.
     hash: u64,
 }
 
@@ -113,12 +113,13 @@ pub struct Summary {
     /// Whether the filters have changed. If only the types have, neither signal data nor merged records need to be
     /// read.
     fills_filters: bool,
-    /// The result, which is to be [merged](Activity::merge) into the record's.
+    /// The summary so far. The caller [merges](Activity::merge) it into the customer's stored activity.
     pub activity: Activity,
 }
 
 impl Summary {
-    /// Starts with no signals, for a record that has the `known` activity.
+    /// Creates an empty summary. `known` is the customer's stored activity, whose fingerprint shows whether the filters have
+    /// changed.
     pub fn new(watchers: Arc<Watchers>, known: &Activity, level: u32) -> Summary {
         let activity = Activity {
             watchers: watchers.fingerprint(level),

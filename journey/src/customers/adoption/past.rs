@@ -95,8 +95,8 @@ impl Run {
         self.past.settled.max(own)
     }
 
-    /// Whether only a timer can have ended this run. Stands in for [`Past::lapsed`], which is not recorded below
-    /// feature level 9.
+    /// Infers from the run's status and the journey's definition that a timer ended the run. Used in place of [`Past::lapsed`],
+    /// which is not recorded below feature level 9.
     fn must_have_lapsed(&self, version: Option<&Compiled>) -> bool {
         let (Status::Completed, Some(version)) = (self.status, version) else {
             return self.status == Status::Expired;

@@ -51,7 +51,7 @@ struct Entrant<'a> {
 /// Which of the active runs continue and which end.
 #[derive(Default)]
 pub(super) struct Verdict {
-    /// The run that continues.
+    /// The run that survives the merge; `None` if no run remains active.
     pub survivor: Option<ExecutionId>,
     /// The runs that end. The flag is true if the run lost to the survivor, and false if the other customer has already
     /// finished the journey.
@@ -72,7 +72,7 @@ impl<'a> Contest<'a> {
                 runs.push(Entrant { run, id, side });
             }
         }
-        // This order does not depend on which customer keeps the key.
+        // Sort by start time and ID, so that the same run survives whichever customer is merged into the other.
         runs.sort_by_key(|entrant| (entrant.run.started, entrant.id));
         Contest {
             catalog,
@@ -86,10 +86,10 @@ impl<'a> Contest<'a> {
         self.runs.iter().filter_map(|e| self.ending(e.run)).max()
     }
 
-    /// The ended run that counts as the latest.
+    /// The ended run that the merged record keeps as its latest: normally the last to end.
     ///
-    /// Only the latest run of a broadcast may send its email. To avoid a second email, a run whose email is no longer
-    /// pending is preferred, and then the run of the customer who keeps their key, whose email may be on its way.
+    /// Only the latest run of a broadcast may send its email. To avoid a second email, a run whose email is no longer pending is
+    /// preferred, and then the run of the customer who keeps their key, whose email may be on its way.
     pub(super) fn last_ended(&self) -> Option<ExecutionId> {
         let ended = self.runs.iter().filter(|e| !e.run.is_active());
         if !self.is_broadcast() {

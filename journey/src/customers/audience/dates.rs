@@ -55,7 +55,7 @@ impl Entry {
         self.rule.calendar(&self.journey.base, customer, fired)
     }
 
-    /// The rule's state in a record.
+    /// This rule's entry in a customer's `dates`, or a blank entry if there is none.
     fn state(&self, dates: &[ArmedDate]) -> ArmedDate {
         let (key, schedule) = (self.rule.key, self.schedule);
         let known = dates.iter().find(|date| date.key == key).copied();
@@ -117,7 +117,8 @@ impl ArmedDate {
     }
 }
 
-/// Replaces a rule's entry. The list stays sorted, and has no entries without a time.
+/// Inserts or replaces a rule's entry, keeping `dates` sorted by key. An entry that is not scheduled and has never fired is
+/// removed instead.
 fn store(dates: &mut Vec<ArmedDate>, date: ArmedDate) {
     dates.retain(|other| other.key != date.key);
     if date.next.is_some() || date.fired.is_some() {

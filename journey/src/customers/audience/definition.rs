@@ -25,19 +25,19 @@ const MAX_BYTES: usize = 16 * 1024;
 const DEFAULT_SETTLE: Span = Span::from_seconds(60);
 const MAX_SETTLE: Span = Span::from_seconds(7 * 86_400);
 
-/// A valid audience.
+/// A parsed and validated audience definition.
 #[derive(Debug)]
 pub struct Audience {
     /// The name that journeys and commands use.
     pub name: String,
-    /// The name that people see.
+    /// The display name.
     pub title: Option<String>,
     pub description: Option<String>,
     /// The condition that members meet.
     pub when: Expression,
     /// How long a membership change must last before journeys are notified.
     pub settle: Span,
-    /// The feature that a cluster needs to read the file.
+    /// The feature that a cluster must support before it can use this definition.
     pub feature: Feature,
     pub(super) base: Base,
     key: Key,
@@ -54,7 +54,6 @@ pub(crate) struct Options {
     pub(super) includes_new: bool,
 }
 
-/// Whether a text is a valid name for an audience.
 pub fn is_valid_name(name: &str) -> bool {
     crate::definition::is_slug(name)
 }

@@ -17,7 +17,7 @@ use std::sync::Arc;
 /// Records that a customer left an audience without a notice. It is kept until they rejoin, or the runs that were active then have ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Departure {
-    /// The audience.
+    /// The audience that the customer left.
     pub key: Key,
     /// When the customer left. Runs that started later are not affected.
     pub at: Time,
@@ -73,7 +73,7 @@ impl Compiled {
 }
 
 impl Exit {
-    /// Whether the rule's conditions would hold for a notice that the customer has left an audience.
+    /// Whether this exit rule's `where` and `when` would hold if the customer left `audience` now.
     pub(crate) fn holds_outside(
         &self,
         version: &Compiled,
@@ -184,7 +184,7 @@ impl Audiences {
         Ok(found)
     }
 
-    /// Adds the result of [`Audiences::earlier_departures`] to a record that has just caught up.
+    /// Adds the result of [`Audiences::earlier_departures`] to a record. Call [`Audiences::catch_up`] first.
     pub(crate) fn add_departures(&self, customer: &mut Customer, departures: Vec<Departure>) {
         customer.audiences.edit().departures.extend(departures);
         self.prune_departures(customer);

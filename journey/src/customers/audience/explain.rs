@@ -48,7 +48,8 @@ impl Audience {
         ))
     }
 
-    /// Evaluates the condition. The record must already have the tallies that it reads.
+    /// Evaluates the audience's condition. The customer's `happened`, `count` and `sum` tallies must already have been
+    /// backfilled.
     pub fn verdict(&self, customer: &Customer, now: Time) -> Verdict {
         let holds = |reading| {
             self.when
@@ -89,7 +90,7 @@ impl Audience {
         failed.map(|measure| measure.text.as_str())
     }
 
-    /// Whether the customer is a member at `now`, and when that will change without any input.
+    /// Whether the customer is a member at `now`, and when the passing of time alone will next change that.
     pub(super) fn assess(&self, customer: &Customer, now: Time) -> (bool, Option<Time>) {
         let is_member = |time| self.verdict(customer, time) == Verdict::Member;
         let member = is_member(now);

@@ -15,11 +15,13 @@ pub struct Fill {
     pub(super) known_since: Option<Time>,
     /// The time of the earliest signal that was added.
     pub(super) earliest: Option<Time>,
-    /// The earliest time as of which a new revision will be evaluated.
+    /// The earliest time as of which the audiences will be evaluated. Signals that are already outside a measure's period by then
+    /// are not counted.
     from: Time,
-    /// When each `joined` or `left` notice last occurred. Used to find departures from before they were stored.
+    /// The latest time of each `joined` or `left` signal type. Shows which audiences the customer left before the upgrade to
+    /// feature level 10, when departures were not recorded.
     pub(super) notices: BTreeMap<String, Option<Time>>,
-    /// Whether a merged record was unavailable, so that the result must not be stored.
+    /// Set if the history of a merged customer was unavailable. The tallies may then be incomplete and must not be stored.
     pub is_partial: bool,
 }
 
@@ -34,7 +36,8 @@ impl Audiences {
     /// Like [`Audiences::fill`], but covers only the tallies needed to evaluate one audience.
     pub fn fill_for(&self, audience: &Audience, customer: &Customer) -> Fill {
         let record = customer.audiences.record();
-        // In these cases the verdict depends on the earliest signal read for any measure, so all measures must be filled.
+        // If `known_since` is unset, or the record predates the parsing upgrade, the result depends on the earliest signal found
+        // for any audience. Backfill every audience, so that the same signals are read.
         if record.known_since.is_none() || !self.is_upgraded_at(record.position) {
             return self.fill(customer);
         }
@@ -75,7 +78,7 @@ impl Audiences {
         }
     }
 
-    /// Starts a fill of the `wanted` measures as of a time, for [`Audiences::recount`].
+    /// Starts a backfill of the `wanted` measures, to be evaluated as of `from` and passed to [`Audiences::recount`].
     pub fn refill(
         &self,
         customer: &Customer,
@@ -160,7 +163,7 @@ impl Collector for Fill {
 }
 
 impl Fill {
-    /// Whether any signal type is wanted. If not, only the time of the earliest signal matters.
+    /// Whether the backfill needs signals of particular types. If not, it only needs the time of the customer's earliest signal.
     pub fn wants_any(&self) -> bool {
         !self.tallies.is_empty() || !self.notices.is_empty()
     }

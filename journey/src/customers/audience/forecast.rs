@@ -9,7 +9,7 @@ use crate::signal::Signal;
 use crate::time::Time;
 
 impl Audiences {
-    /// The notices that a change has made pending, each with its due time.
+    /// The `joined` and `left` signals that the change from `before` to `after` will cause, each with its due time.
     pub fn notices_since(&self, before: &Memberships, after: &Customer) -> Vec<(Signal, Time)> {
         let has_changed = |entry: &&Membership| {
             entry.member != before.get(entry.key).is_some_and(|known| known.member)

@@ -17,15 +17,15 @@ pub const MAX_MEASURES: usize = 50;
 #[derive(Clone, Debug)]
 pub struct Saved {
     pub audience: Arc<Audience>,
-    /// The catalog position at which it was saved.
+    /// The catalog position at which this revision was saved.
     pub revision: u64,
     /// When this revision was saved.
     pub at: Time,
-    /// Whether a journey listens for customers who join or leave it.
+    /// Whether any journey has a `joins` or `leaves` rule for this audience.
     pub is_heard: bool,
 }
 
-/// A measure for which customer records keep a tally, and the oldest audience revision that uses it.
+/// A `happened`, `count` or `sum` call that customer records keep a tally for, and the oldest audience revision that uses it.
 #[derive(Debug)]
 pub(super) struct Tracked {
     pub(super) measure: Arc<Measure>,
@@ -37,7 +37,7 @@ pub(super) struct Tracked {
 pub(super) struct Readers {
     /// Indexes into [`Audiences::all`].
     pub(super) audiences: BTreeSet<usize>,
-    /// Keys of tallies.
+    /// Keys into `Audiences::tracked`.
     pub(super) tallies: BTreeSet<u64>,
 }
 
@@ -190,12 +190,12 @@ impl Audiences {
         self.position
     }
 
-    /// Whether a record has caught up with these definitions.
+    /// Whether the customer's memberships were computed with the current audience and date definitions.
     pub fn is_current(&self, customer: &Customer) -> bool {
         customer.audiences.record().definitions == self.fingerprint
     }
 
-    /// Whether a date entry will fire for a customer, even if their record has not caught up with it yet.
+    /// Whether a date entry rule will fire for a customer, including rules that went live after their record was last updated.
     pub fn has_armed_date(&self, customer: &Customer) -> bool {
         let mut dates = customer.audiences.dates().to_vec();
         if !self.is_current(customer) {
@@ -210,7 +210,8 @@ impl Audiences {
         self.by_type.contains_key(signal_type)
     }
 
-    /// Whether a signal could change a membership or a date, other than by showing that the customer was known earlier.
+    /// Whether a signal could change a membership or a scheduled date. Does not check whether the signal predates the customer's
+    /// `known_since`, which can also affect memberships.
     pub fn may_concern(&self, signal: &Signal) -> bool {
         let identifiers = signal.identifiers.iter().map(|i| &i.name);
         let mut names = signal.attributes.keys().chain(identifiers);

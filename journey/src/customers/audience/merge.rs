@@ -35,7 +35,8 @@ impl Audiences {
             let (member, next) = saved.audience.assess(merged, now);
             let sides = [before.get(key), other.audiences.get(key)];
             let sides = || sides.into_iter().flatten();
-            // Both records' executions continue, so the membership counts as announced if it was announced for either record.
+            // The merged customer takes over both records' executions. If journeys were told that either customer had joined,
+            // treat them as having been told about the merged customer.
             let announced = sides().any(|side| side.announced);
             let agreeing =
                 sides().filter(|side| side.member == member && side.announced == announced);
@@ -57,7 +58,8 @@ impl Audiences {
         self.finish(merged, &before, now);
     }
 
-    /// Brings the other record of a merge up to date. From feature level 10, the caller has already read its history.
+    /// Applies the current definitions to a copy of the record being absorbed, using only its activity summary. From feature
+    /// level 10, the caller has already backfilled that record from history.
     fn caught_up_without_history(&self, other: &Customer, now: Time) -> Customer {
         let mut other = other.clone();
         let is_blank = other.audiences.is_empty()

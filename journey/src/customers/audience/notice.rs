@@ -89,7 +89,7 @@ impl Audiences {
         })
     }
 
-    /// Records that a journey refused the entry that a notice would have caused.
+    /// Marks a membership as [`Cause::Refused`] after its `joined` or `left` signal was not allowed to start a journey.
     pub fn note_refusal(customer: &mut Customer, notice: &Signal) {
         let key = notice_of(&notice.kind).map(|(audience, _)| Key::of(audience));
         if let Some(entry) = key.and_then(|key| customer.audiences.get(key)).copied() {

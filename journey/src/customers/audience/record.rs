@@ -17,7 +17,6 @@ impl Key {
 /// A customer's state in an audience that they are in, have just left or will join.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Membership {
-    /// The audience.
     pub key: Key,
     /// Whether the condition held when the record was last updated.
     pub member: bool,
@@ -25,7 +24,7 @@ pub struct Membership {
     pub announced: bool,
     /// When `member` last changed or, if it never has, when this entry was made.
     pub since: Time,
-    /// When `member` will change without any input.
+    /// When `member` will next change through the passing of time alone.
     pub next: Option<Time>,
     /// Why journeys were or were not notified of the last change.
     pub cause: Cause,
@@ -64,7 +63,7 @@ pub enum Cause {
     Live,
     /// No journey was listening.
     Unheard,
-    /// The audience was saved, or the cluster was restored or upgraded, or its time repaired.
+    /// The membership was recomputed because the audience was saved, or after a restore, an upgrade or a clock repair.
     Definition,
     /// Imported history or a signal more than a day old caused the change.
     Past,
@@ -79,7 +78,6 @@ pub enum Cause {
 /// The state of one date entry rule for one customer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ArmedDate {
-    /// Identifies the rule.
     pub key: u32,
     /// When the rule fires next.
     pub next: Option<Time>,
@@ -95,9 +93,9 @@ pub struct ArmedDate {
 /// The contents of [`Memberships`].
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Record {
-    /// The [fingerprint](super::Audiences::fingerprint) of the definitions that the record has caught up with.
+    /// The [fingerprint](super::Audiences::fingerprint) of the audience and date definitions last applied to this record.
     pub definitions: u64,
-    /// The catalog position of the newest definition that the record has caught up with.
+    /// The catalog position of the newest definition that has been applied to this record.
     pub position: u64,
     /// When the record last changed.
     pub at: Time,
@@ -107,7 +105,7 @@ pub struct Record {
     pub entries: Vec<Membership>,
     /// The tallies for `happened`, `count` and `sum`, in key order. Empty tallies are omitted.
     pub tallies: Vec<Tally>,
-    /// The state of date entries.
+    /// When each date entry rule last fired for this customer, and when it fires next.
     pub dates: Vec<ArmedDate>,
     /// The audiences that the customer left during a run without journeys being notified. Stored from feature level 10.
     pub departures: Vec<Departure>,
@@ -172,7 +170,7 @@ impl Memberships {
         &self.record().entries
     }
 
-    /// The audiences whose counts include the customer.
+    /// The audiences in which the customer is recorded as a member, ignoring changes that are due but not yet applied.
     pub fn counted_in(&self) -> impl Iterator<Item = Key> {
         let members = self.entries().iter().filter(|entry| entry.member);
         members.map(|entry| entry.key)
@@ -205,7 +203,7 @@ impl Record {
         &mut self.tallies[place]
     }
 
-    /// Stores an entry, or removes it if there is nothing to remember.
+    /// Stores an entry. It is removed instead if the customer is not a member, has no notice pending and is not due to join.
     pub(super) fn store(&mut self, entry: Membership) {
         let is_needed = entry.member || entry.announced || entry.next.is_some();
         let place = self.entries.binary_search_by_key(&entry.key, |e| e.key);

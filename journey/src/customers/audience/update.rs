@@ -111,10 +111,10 @@ impl Audiences {
         self.reevaluate(customer, Cause::Definition, now);
     }
 
-    /// Updates a record for a signal, whose `change` has been applied. Returns whether the memberships changed.
+    /// Updates the memberships for a signal, after `change` has been applied to the customer. Returns whether they changed.
     ///
-    /// A record that is behind the definitions is left alone: the caller has checked that the signal cannot affect its
-    /// memberships.
+    /// Does nothing if the current definitions have not been applied to the record. The caller allows that only for signals that
+    /// cannot affect its memberships.
     pub(crate) fn observe(
         &self,
         customer: &mut Arc<Customer>,
@@ -179,8 +179,9 @@ impl Audiences {
         let record = customer.audiences.edit();
         let (position, changed_at) = (record.position, record.at);
         record.entries.retain(|e| self.by_key(e.key).is_some());
-        // Note whether a tally that is being dropped had missing history. Its measure's period is no longer known, so
-        // any join that is due may just be that gap leaving the period (see `cause_of_due`).
+        // A gap is a stretch of missing history. A join that happens only because a gap has aged out must not start a journey
+        // (see `cause_of_due`). For a tally that no audience uses any more, the time at which that happens is unknown, so
+        // remember that it had a gap before dropping it.
         let mut tallies = record.tallies.iter();
         let drops_gap = tallies.any(|t| t.gap.is_some() && !self.tracked.contains_key(&t.key));
         record.tallies.retain(|t| self.tracked.contains_key(&t.key));
@@ -201,7 +202,8 @@ impl Audiences {
             if let Some(entry) = entry
                 && let Some(due) = entry.next.filter(|due| *due <= at)
             {
-                // If the new revision predicts the same join at the same time, the dropped tally cannot have caused it.
+                // The join may be due only because a dropped tally's missing history has aged out. Rule that out if the new
+                // revision, which does not use that tally, predicts a join at the same time.
                 let may_close_gap = drops_gap
                     && saved.audience.assess(customer, due.plus(Span(-1))) != (false, Some(due));
                 let cause = cause_of_due(saved, &customer.audiences, due, may_close_gap);
@@ -316,7 +318,7 @@ fn set(
 }
 
 impl Saved {
-    /// The cause to record for a change.
+    /// Replaces [`Cause::Live`] with [`Cause::Unheard`] if no journey listens to this audience, so that no notice is scheduled.
     pub(super) fn cause(&self, cause: Cause) -> Cause {
         match cause {
             Cause::Live if !self.is_heard => Cause::Unheard,

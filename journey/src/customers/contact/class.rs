@@ -19,7 +19,6 @@ pub enum MessageClass {
 }
 
 impl MessageClass {
-    /// The class of an action in the journey with this name.
     pub fn of(journey: &str, action: &Action, customer: &Customer) -> MessageClass {
         if broadcast::of_journey(journey).is_some() {
             MessageClass::Broadcast

@@ -18,8 +18,8 @@ pub const UNSUBSCRIBED_SIGNAL: &str = "email.unsubscribed";
 pub const SUBSCRIBED_SIGNAL: &str = "email.subscribed";
 /// The signal type that reports a change of topics.
 pub const CHANGED_SIGNAL: &str = "email.preferences.changed";
-/// Used as the earliest possible time of consent that a faulty clock recorded, if nothing better is known. It precedes
-/// every opt-out, so such consent overrides none.
+/// The time assumed for consent that was recorded while the clock was wrong, if no better lower bound is known. It precedes every
+/// opt-out, so such consent never overrides one.
 pub const UNKNOWN_TIME: Time = Time(0);
 
 /// Whether this module manages the attribute. Such attributes don't count towards a record's limits.
@@ -93,9 +93,10 @@ pub fn opts_out(signal: &Signal) -> bool {
     signal.kind == UNSUBSCRIBED_SIGNAL || flags(signal).any(|value| flag(value) == Flag::Yes)
 }
 
-/// When the customer opted out, if that still holds.
+/// When the customer opted out; `None` if they never did or have since resubscribed.
 ///
-/// Earlier releases stored the attribute as it arrived, so any spelling counts, as does a value that cannot be read.
+/// Earlier releases stored the `unsubscribed` attribute as it arrived, so its name matches in any letter case, and an unreadable
+/// value counts as an opt-out.
 pub fn unsubscribed_at(customer: &Customer) -> Option<Time> {
     let consent = resubscribed_at(customer);
     let stored = customer.attributes.iter().filter(|(name, attribute)| {
@@ -108,13 +109,14 @@ pub fn unsubscribed_at(customer: &Customer) -> Option<Time> {
     stored.map(|(_, attribute)| attribute.occurred).max()
 }
 
-/// When the customer last gave explicit consent. If only a range is known, this is its start, so that opt-outs win.
+/// When the customer last gave explicit consent. If the time is known only as a range (see [`given_between`]), returns the start,
+/// so that an opt-out within the range wins.
 pub fn resubscribed_at(customer: &Customer) -> Option<Time> {
     let attribute = customer.attributes.get(RESUBSCRIBED_AT)?;
     matches!(attribute.value, Value::Timestamp(_)).then_some(attribute.occurred)
 }
 
-/// The time to show for a customer's consent. If only a range is known, this is its end.
+/// The consent time to display. If the time is known only as a range (see [`given_between`]), returns the end.
 pub fn resubscribed_by(customer: &Customer) -> Option<Time> {
     match customer.attributes.get(RESUBSCRIBED_AT)?.value {
         Value::Timestamp(time) => Some(time),

@@ -10,7 +10,8 @@ use crate::customer::Customer;
 use crate::execution::Status;
 
 impl Screen<'_> {
-    /// Decides from the customer's audience memberships whether an otherwise wanted message may be sent.
+    /// Withdraws a message if the customer is outside an audience named in an `exit: leaves` rule, and pauses it while their
+    /// membership is unknown.
     pub(super) fn by_membership(&self, message: &Action) -> Standing {
         let (options, execution) = (&message.options, self.execution);
         // After an exit, only the messages that the exit itself caused get this far, and they must still be sent.

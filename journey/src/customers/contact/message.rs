@@ -61,13 +61,14 @@ pub fn has_preferences_link(source: &str) -> bool {
 pub struct MessageOptions {
     /// Marks a transactional message, such as a receipt, which ignores opt-outs, caps, quiet hours and exits.
     pub required: bool,
-    /// Whether the email goes to staff. If unset, it does when it has a fixed address that is not the customer's.
+    /// Whether the email goes to staff. By default, that is assumed if `to` is a fixed address other than the customer's.
     pub internal: Option<bool>,
     /// Whether to withdraw the message if the customer leaves the stage first. By default, the messages of a `repeat` or `remind` are withdrawn.
     pub only_in_stage: Option<bool>,
     /// The message's own topic, or else its journey's. Required and internal messages have none.
     pub topic: Option<String>,
-    /// A call's own `topic`. It counts only if the contact policy has it, because workers may give the key another meaning.
+    /// The `topic` key of a `call` action. It is ignored unless the contact policy defines that topic, because a worker may use
+    /// the key for something else.
     pub call_topic: Option<String>,
 }
 
@@ -130,7 +131,8 @@ pub fn standing(
     } else if journey == JourneyState::Held {
         Standing::Paused("paused: the journey is on hold")
     } else if execution.has_waiting() && journey != JourneyState::Dropped {
-        // One of the queued signals may be the purchase that ends the execution.
+        // Signals queued during a hold must be processed first: one of them, such as a purchase, may end the execution and
+        // withdraw this message.
         Standing::Paused("paused: the signals that arrived during the hold come first")
     } else {
         Standing::Wanted

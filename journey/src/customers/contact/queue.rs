@@ -9,12 +9,13 @@ use crate::time::{Span, Time};
 /// message could wait for a cap that clears just in time, and then be skipped anyway.
 pub(super) const GRACE: Span = Span::from_seconds(15 * 60);
 
-/// What a cap needs to know about a message before it postpones it.
+/// A message's position among the customer's pending messages, which frequency caps use when postponing it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Position {
     /// When the message's `max_delay` starts counting, which is shortly after it was first postponed.
     pub since: Option<Time>,
-    /// When the postponed messages that this message must not overtake are next due.
+    /// The latest due time among the execution's earlier postponed messages on this channel. This message must not go out before
+    /// them.
     pub ahead: Option<Time>,
     /// How many newer actions are pending for the customer on the same channel.
     pub newer: usize,
@@ -49,7 +50,8 @@ impl Position {
     }
 }
 
-/// When a postponed message makes its first attempt, if it waits for nothing else.
+/// When a postponed message is due for its first attempt; `None` if it was not postponed, has been attempted, or is waiting for
+/// an earlier action.
 pub(super) fn postponed_until(execution: &Execution, owed: &Owed) -> Option<Time> {
     owed.next.filter(|_| {
         owed.postponed.is_some()

@@ -14,7 +14,8 @@ const ADDRESS_WORDS: &str = "email emails mail e address addr";
 const OWN_WORDS: &str = "customer user subscriber profile own work business home personal private primary secondary \
     main preferred alt alternate alternative new old login signup order cart checkout ticket form id key vars data \
     payload object attributes identifiers traits properties";
-/// Words that mean the customer unless they have another address: a seller's `buyer_email` is not their own.
+/// Words in a field name that are taken to mean the customer only if they have no email address of their own. For a seller,
+/// `buyer_email` is someone else's.
 const PARTIES: &str = "client member lead buyer applicant guest";
 /// Words in a field name that could mean either the customer or someone else.
 const NEUTRAL_WORDS: &str = "to recipient contact account billing invoice shipping notification";

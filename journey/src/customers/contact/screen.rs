@@ -40,9 +40,7 @@ pub enum Audience {
 /// The result of screening an action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Screened {
-    /// Whom the action is for.
     pub audience: Audience,
-    /// Whether the action may go out.
     pub standing: Standing,
     /// The current recipient of an email, if that is no longer the one in the action.
     pub readdressed: Option<String>,
@@ -59,7 +57,7 @@ pub struct Screen<'a> {
     /// Whether the newest audience revisions have been applied to every record in the customer's shard.
     pub is_swept: &'a dyn Fn() -> bool,
     pub now: Time,
-    /// When sending last resumed after an interruption. Time spent waiting before then does not count towards an action being slow.
+    /// When sending last resumed after an interruption. [`patience_ends`] does not count the time before that.
     pub resumed: Option<Time>,
 }
 
@@ -74,7 +72,7 @@ impl Screened {
     }
 }
 
-/// The name that a contact policy has for an action's channel.
+/// The name of an action's channel in the contact policy: `email`, or the endpoint or worker that it goes to.
 pub fn channel(action: &event::Action) -> Option<&str> {
     match action.kind.destination() {
         Destination::Relay => Some(EMAIL),
@@ -83,8 +81,8 @@ pub fn channel(action: &event::Action) -> Option<&str> {
     }
 }
 
-/// When this action starts to count as slow. From then on, a message that is waiting for it no longer blocks later
-/// messages.
+/// When a pending action starts to count as slow. Messages normally go out in order, but one that is stuck behind a slow action
+/// may be overtaken.
 pub fn patience_ends(owed: &Owed, resumed: Option<Time>) -> Option<Time> {
     let since = owed.decided.max(resumed)?;
     Some(since.plus(limits::ORDER_PATIENCE))
@@ -202,8 +200,8 @@ impl Screen<'_> {
         let on_channel = |other: &Owed| {
             other.action.kind.can_be_message() && channel(&other.action) == channel(&owed.action)
         };
-        // Don't queue behind a message that is itself waiting for a worker, or for a slow or failing action earlier in
-        // its list. That could take days.
+        // An earlier message may be stuck behind another action in its list, such as a worker call or a failing webhook. That
+        // could take days, so let this message overtake it.
         let is_slow = |action: &Owed| {
             let is_overdue = patience_ends(action, self.resumed).is_some_and(|end| end <= self.now);
             is_overdue || action.next.is_some() || action.action.kind.is_work()
@@ -311,7 +309,8 @@ fn has_old_address(
             // A blank value cannot be searched for in the body. The whole text must be rendered again and compared, which works
             // only if it reads nothing but the customer.
             let is_comparable = text.expressions().all(reads_only_customer);
-            // A fallback or branch that is not taken says nothing about the recipient.
+            // Check only the expressions that are actually rendered. One in an unused fallback or branch cannot show that the
+            // address has changed.
             let is_outdated = |Reading { expressions, value }: &Reading<'_>| {
                 expressions
                     .iter()

@@ -23,19 +23,18 @@ fn is_unconfirmed(customer: &Customer) -> bool {
     is_marked(customer) && customer.identifiers.len() == 1
 }
 
-/// Whether an ordinary message must be skipped. Until they confirm, a customer hears only from executions that their
-/// submission started. `sender` is `None` for an execution that has yet to be enrolled.
+/// Whether to skip a message that is neither required nor internal. A customer who has not confirmed their sign-up gets messages
+/// only from executions that the form started. `sender` is the execution that would send it, or `None` before enrolment.
 pub fn blocks(customer: &Customer, sender: Option<&Execution>) -> bool {
     is_unconfirmed(customer) && !sender.is_some_and(Execution::is_from_form)
 }
 
-/// Whether a signal comes from a public form.
 pub(crate) fn is_submission(signal: &Signal) -> bool {
     signal.address_time == Some(UNVERIFIED)
 }
 
-/// Whether a signal confirms the customer, by giving consent or carrying profile data. Other signals don't, because they may only
-/// report on the confirmation email.
+/// Whether a signal confirms a sign-up, by giving consent or carrying profile data. Other signals don't, because they may just be
+/// delivery or open events for the confirmation email.
 fn vouches(signal: &Signal) -> bool {
     match signal.kind.as_str() {
         SUBSCRIBED_SIGNAL | IMPORTED => true,

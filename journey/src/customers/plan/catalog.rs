@@ -28,13 +28,14 @@ pub trait Catalog {
     /// Whether the journey takes signals and entries.
     fn state(&self, journey: &str) -> JourneyState;
 
-    /// Whether an entry rule may name this signal type, even in a deleted journey. `true` is always safe.
+    /// Whether an entry rule may name this signal type, even in a deleted journey. Returning `true` is always correct; `false`
+    /// enables a fast path in planning.
     fn may_start(&self, _kind: &str) -> bool {
         true
     }
 
     /// Whether the journey is neither held nor dropped, and none of its versions has an instance key or concurrent runs.
-    /// `false` is always safe.
+    /// Returning `false` is always correct; `true` enables a fast path in planning.
     fn is_plain(&self, _journey: &str) -> bool {
         false
     }
@@ -91,7 +92,8 @@ pub enum JourneyState {
     /// Accepts both signals and entries.
     #[default]
     Active,
-    /// Deactivated with `hold` or `pause`: signals and timers wait. [`Catalog::pause`] tells whether entries do.
+    /// Deactivated with `hold` or `pause`: signals and timers are queued. [`Catalog::pause`] says whether new entries are queued
+    /// or refused.
     Held,
     /// Deactivated with `drop`: signals are dropped, no customer enters.
     Dropped,
@@ -106,7 +108,8 @@ pub struct TypeIndex {
     pub entries: BTreeMap<String, Vec<String>>,
     /// The journeys that have a `lookback`.
     pub looking_back: Vec<String>,
-    /// The types that a split's metric counts, in any version. The split's customers may have left the journey long ago.
+    /// The signal types that experiment metrics count, in any version. They must be recorded even after a customer has left the
+    /// journey.
     pub measured: BTreeSet<String>,
     /// The objects whose facts are read, such as `Books.Invoice`.
     objects: BTreeSet<String>,

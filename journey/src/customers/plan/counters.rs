@@ -1,6 +1,7 @@
-//! Lets the caps of date rules keep their counts from one version to the next.
+//! Preserves the `at_most` and `per_day` counts of date entry rules across journey versions.
 //!
-//! The compiler names a counter by its rule's position, so removing a rule would pass its count to the next one.
+//! The compiler names each counter after its rule's position. Without renaming, deleting a rule would hand its count to the rule
+//! below it.
 
 use crate::compiled::Compiled;
 use crate::date_rule::DateRule;

@@ -33,7 +33,7 @@ impl Compiled {
     }
 }
 
-/// The day's cap that a signal's entry counts towards. Imported history did not happen today, so it has none.
+/// The `per_day` cap that an entry by this signal counts towards. Imported history is exempt, because it did not happen today.
 pub(super) fn daily_cap(
     compiled: &Compiled,
     rule: &CompiledEntry,
@@ -56,9 +56,9 @@ pub(super) fn too_soon(signal: &Signal, runs: &[&Run], at: Time) -> Option<Strin
 
 /// The result of trying a journey's entry rules.
 pub(super) enum Admission<'c> {
-    /// The first rule that matches and is open.
+    /// The first matching rule that is within its `from` and `until` dates and below its caps.
     By(&'c CompiledEntry),
-    /// Rules match, but none is open, for these reasons.
+    /// Every matching rule is full or outside its dates. Holds the reasons.
     Closed(String),
     /// No rule matches.
     NoMatch,

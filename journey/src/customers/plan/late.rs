@@ -9,8 +9,8 @@ use jiff::tz::TimeZone;
 
 const SECOND: i64 = 1_000_000;
 
-/// The signal's event time, if the journey's re-entry mode is `after_exit`. Returns `None` for exactly midnight, which may mean
-/// any time that day.
+/// The event time to compare when checking for a late entry; `None` unless the re-entry mode is `after_exit`. A time of exactly
+/// midnight is ignored, because the sender may have known only the date.
 fn sent_at(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     let compares = matches!(compiled.reentry, Reentry::AfterExit { .. });
     let time = signal
@@ -36,11 +36,11 @@ pub(crate) fn ending(compiled: &Compiled, signal: &Signal) -> Option<Time> {
     sent_at(compiled, signal).filter(|_| !compiled.starts_on(&signal.kind))
 }
 
-/// Why a signal is too old to start the run after `last`.
+/// The reason to refuse an entry signal that occurred before the signal which ended the `last` run.
 pub(super) fn refusal(compiled: &Compiled, signal: &Signal, last: &Run) -> Option<String> {
     let ended = last.past.ended_by.filter(|_| !signal.history)?;
     let time = sent_at(compiled, signal)?;
-    // A sender that counts whole seconds may mean any instant in that second.
+    // A time with no fraction of a second may have been truncated, so refuse the signal only if it is a full second older.
     let precision = if time.0 % SECOND == 0 { SECOND } else { 1 };
     (ended.since(time).0 >= precision).then(|| {
         format!(

@@ -30,7 +30,7 @@ impl<'a> Runs<'a> {
     }
 }
 
-/// The journeys to plan, with their runs: the customer's own in the record's order, and then the other `listening` ones.
+/// Groups `runs` by journey, in order of first appearance, and appends an empty group for each other `listening` journey.
 pub(super) fn by_journey<'a>(runs: &'a [Run], listening: &'a [String]) -> Vec<(&'a str, Runs<'a>)> {
     let mut groups: Vec<(&str, Runs<'_>)> = Vec::with_capacity(runs.len() + listening.len());
     // Most journeys have one run. A hash that has not been seen proves that the journey is new, which saves searching

@@ -1,4 +1,5 @@
-//! Signals about an email name the execution that sent it, so that opening one order's email moves only that order.
+//! Routes signals about an email to the execution that sent it. If a customer has a run for each order, opening one order's email
+//! advances only that run.
 
 use super::Instance;
 use crate::signal::Signal;

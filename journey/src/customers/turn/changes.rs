@@ -22,7 +22,7 @@ pub enum Outcome {
     Unchanged,
     /// The customer is unknown and nothing needs the signal, so no record is created. Holds the notes for the receipt.
     Unrecorded(Vec<String>),
-    /// The signal repeats an earlier one, although its ID is new.
+    /// The signal has a new ID, but is the open implied by a click on an email whose open has already been counted.
     Duplicate,
     /// The enrolment does not apply to this customer, for this reason.
     Skipped(&'static str),
@@ -35,21 +35,21 @@ pub enum Outcome {
 /// The changes of one turn, which are committed together.
 #[derive(Debug)]
 pub struct Changes {
-    /// When the input occurred and was decided.
+    /// The input's event time and processing time.
     pub moment: Moment,
     /// The record after the turn.
     pub customer: Arc<Customer>,
-    /// The changes to the record that do not follow from the events.
+    /// The changes to the customer record that cannot be derived from the executions' events, such as new attributes.
     pub change: CustomerChange,
     /// The effect on each execution concerned.
     pub parts: Vec<DecisionPart>,
     /// The new states of the executions in `parts`, except those that the caller has [skipped](crate::decide::skip).
     pub executions: Vec<Arc<Execution>>,
-    /// Whether the signal's time was in the future, and was taken to be now.
+    /// Whether the signal's event time was in the future, and was replaced with the current time.
     pub time_ahead: bool,
     /// Notes for the receipt.
     pub notes: Vec<String>,
-    /// The open or click to count.
+    /// The email event, such as an open or click, that this signal adds to the message statistics, if any.
     pub engagement: Option<Box<Engagement>>,
 }
 
@@ -133,7 +133,7 @@ pub struct DecisionPart {
     /// Where the execution began, if it was adopted in a merge. The engine sets this when it stores the part.
     pub origin: Option<Box<Origin>>,
     pub events: Vec<Event>,
-    /// What happened to the input, if there are no events to derive that from.
+    /// The result to report in the receipt when there are no events to derive it from, as for a refused entry.
     pub fate: Option<Fate>,
 }
 
@@ -149,7 +149,7 @@ impl DecisionPart {
         }
     }
 
-    /// A part without events.
+    /// Creates a part with no events, which only reports `fate` in the receipt.
     pub fn bare(journey: String, instance: Option<String>, run: u32, fate: &Fate) -> DecisionPart {
         DecisionPart {
             journey,
@@ -161,7 +161,7 @@ impl DecisionPart {
         }
     }
 
-    /// What this execution did with the input.
+    /// The input's effect on this execution, as reported in the receipt.
     pub fn fate(&self) -> Fate {
         match &self.fate {
             Some(known) => known.clone(),
@@ -193,7 +193,8 @@ impl DecisionPart {
     }
 }
 
-/// Finds a turn's executions in a list. They usually come in the list's order, so the place after the last match is tried first.
+/// A cursor for looking up several executions in one list. Lookups usually follow the list's order, so the index after the
+/// previous match is tried before a linear search.
 #[derive(Default)]
 pub struct InOrder {
     next: usize,

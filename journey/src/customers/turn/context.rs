@@ -15,17 +15,15 @@ use std::sync::Arc;
 
 /// Everything that a turn depends on, apart from its input.
 pub struct Context<'a> {
-    /// The workspace's name.
     pub workspace: &'a str,
     /// The workspace's definitions.
     pub catalog: &'a dyn Catalog,
-    /// The customer key.
     pub key: &'a Identifier,
     /// The customer's stored record, if there is one.
     pub record: Option<Record<'a>>,
     /// The time and the feature level.
     pub moment: Moment,
-    /// Whether a sweep has checked every record against the current audiences.
+    /// Whether the background sweep has applied the current audience definitions to every record in the shard.
     pub is_swept: &'a dyn Fn() -> bool,
     /// The answer to [`Need::Activity`]. The caller may keep it until the definitions change.
     pub activity: Option<&'a Activity>,
@@ -39,7 +37,7 @@ pub struct Record<'a> {
     pub customer: &'a Arc<Customer>,
     /// The executions that [are unsettled](Execution::is_unsettled).
     pub executions: &'a [Arc<Execution>],
-    /// The time of the last turn.
+    /// When the customer's previous input was processed.
     pub last_at: Time,
     /// Whether the record is only the placeholder left by an erasure.
     pub is_vacant: bool,
@@ -106,7 +104,8 @@ impl Context<'_> {
         self.record.filter(|record| !record.is_vacant)
     }
 
-    /// The customer with up-to-date memberships. They are stored only if the turn has [`Changes`].
+    /// The customer record with its audience memberships brought up to date. The update is saved only if the turn produces
+    /// [`Changes`].
     pub(super) fn caught_up(&self, input: Input<'_>) -> Result<Option<Arc<Customer>>, Need> {
         let Some(record) = self.record else {
             return Ok(None);
@@ -138,8 +137,9 @@ impl Context<'_> {
         if audiences.is_empty() {
             return !memberships.is_empty();
         }
-        // The audience sweep does not rewrite a record whose memberships are unchanged, so the record can keep its old
-        // fingerprint until an input affects them.
+        // When audience definitions change, a background sweep rewrites only the records whose memberships change. After the
+        // sweep, a record with an old fingerprint is therefore still correct, and needs updating only for an input that could
+        // affect its memberships.
         let concerns = |signal: &Signal| {
             let known_since = memberships.record().known_since.unwrap_or(record.last_at);
             audiences.may_concern(signal) || signal.time.is_some_and(|time| time < known_since)
@@ -153,7 +153,7 @@ impl Context<'_> {
             || (!audiences.is_current(record.customer) && needs_stamp())
     }
 
-    /// The outcome of a turn that changes at most the memberships.
+    /// Saves the customer if their memberships differ from the stored ones. Used for turns that change nothing else.
     pub(super) fn store_memberships(&self, customer: Arc<Customer>) -> Outcome {
         match self.living() {
             Some(before) if before.customer.audiences != customer.audiences => {
@@ -185,8 +185,9 @@ impl Context<'_> {
         Ok(missing)
     }
 
-    /// Requests the entry-cap reservations that the planned entries still lack. `per_day` comes first, because a reservation
-    /// under `at_most` is lost for good if the entry is then refused. After a refusal, the next plan may use another rule.
+    /// Requests the entry-cap reservations that the planned entries still lack. `per_day` is reserved first, because an `at_most`
+    /// reservation would be wasted permanently if the daily cap then refused the entry. If a cap is full, the turn is planned
+    /// again and may use another entry rule.
     pub(super) fn reserve(&self, planned: &[PlanPart], at: Time) -> Result<(), Need> {
         for part in planned {
             let PlanPart::Enter {

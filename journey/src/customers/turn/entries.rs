@@ -31,7 +31,7 @@ fn execution<'a>(context: &Context<'a>, part: &PlanPart) -> Option<&'a Arc<Execu
     all.find(|e| e.is_run(journey, instance, *run))
 }
 
-/// The hash of the run that a part of a plan starts.
+/// The [`run_hash`] of the new run, if `part` is an entry.
 fn started(context: &Context<'_>, part: &PlanPart) -> Option<u64> {
     let PlanPart::Enter { instance, run, .. } = part else {
         return None;
@@ -39,7 +39,8 @@ fn started(context: &Context<'_>, part: &PlanPart) -> Option<u64> {
     Some(run_hash(context.key, instance.as_deref(), *run))
 }
 
-/// Moves the parts of a plan that must wait into the customer's queue, and counts the entries that a hold refuses.
+/// Queues the signal in the customer's record for each journey that cannot take it yet, for example because it is paused, and
+/// removes the deferred deliveries from `planned`. Also records the entries that held journeys refuse.
 pub(super) fn set_aside(
     context: &Context<'_>,
     signal: &Signal,
@@ -50,8 +51,8 @@ pub(super) fn set_aside(
     let mut journeys = changes.customer.queued_journeys();
     for part in planned.iter() {
         let pause = context.catalog.pause(part.journey());
-        // Timers are held while signals are resent after a restore. Such a signal may have to queue too, if it is meant
-        // for the stage or run that follows an overdue timer.
+        // Queuing can also be needed after a restore, when timers are held while lost signals are resent. A resent signal may be
+        // meant for the stage or run that follows one of those overdue timers.
         if pause.entries_wait
             || (matches!(part, PlanPart::Existing { .. })
                 && context.catalog.holds_timers(part.journey()))
@@ -128,7 +129,8 @@ pub(super) fn set_aside(
     changes.add_entries(change);
 }
 
-/// Refuses an imported entry if a live one is waiting for the same instance. Without the pause, that run would exist by now.
+/// Refuses an entry from imported history if the customer already has a live entry queued for the same journey and instance. The
+/// live entry takes priority: had the journey not been paused, it would already have started a run.
 fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanPart) {
     let PlanPart::Enter {
         journey,
@@ -158,8 +160,8 @@ fn yield_to_waiting(context: &Context<'_>, customer: &Customer, part: &mut PlanP
     }
 }
 
-/// Builds the queue item for a signal that must wait: it starts a run, is meant for a stage that a run has yet to reach, or
-/// follows such a signal.
+/// Builds a queue item if the signal must wait for `journey`: it would start a run, it is meant for a stage that a run has not
+/// reached yet, or other signals are already queued.
 fn waiting(
     context: &Context<'_>,
     changes: &Changes,
@@ -220,7 +222,8 @@ fn waiting(
     waits.then_some(waiting)
 }
 
-/// The event time of a timer that fires while signals are waiting for its run: when it would have fired without the pause.
+/// When a timer would have fired had its journey not been paused, for use as its event time. Returns `None` unless the customer
+/// still has queued signals for this run.
 pub(super) fn timer_time(changes: &Changes, run: &Execution, input: Input<'_>) -> Option<Time> {
     let next = changes
         .customer
@@ -235,15 +238,15 @@ pub(super) fn timer_time(changes: &Changes, run: &Execution, input: Input<'_>) -
     Some(due.max(run.visit.began.occurred).min(changes.moment.at))
 }
 
-/// Takes the next step in releasing the signals that are waiting for a journey.
+/// Releases the next signal that was queued while `journey` was paused, if one can be delivered now.
 pub(super) fn release(
     context: &Context<'_>,
     mut customer: Arc<Customer>,
     journey: &str,
 ) -> Result<Prepared, Need> {
     let Moment { at, level, .. } = context.moment;
-    // Choose the step from the stored record rather than the updated `customer`, so that it matches what the scheduler
-    // saw.
+    // The release was scheduled from the stored record, so choose the signal from that too. `customer` has newer memberships and
+    // could give a different answer.
     let next = context.record.and_then(|record| {
         let queue = Queue {
             catalog: context.catalog,
@@ -325,7 +328,7 @@ fn plan(
     planned
 }
 
-/// Why an entry no longer applies after its wait.
+/// The reason, if any, to refuse an entry that was queued while its journey was paused.
 fn objection(
     context: &Context<'_>,
     customer: &Customer,

@@ -18,7 +18,7 @@ use crate::plan::PlanPart;
 use crate::receipt::Fate;
 use std::sync::Arc;
 
-/// Asks one execution for its part of a turn.
+/// A request for one execution to decide its events for the current input. [`decide`] answers it.
 #[derive(Debug)]
 pub struct Question {
     pub execution: ExecutionKey,
@@ -29,7 +29,8 @@ pub struct Question {
 }
 
 impl Question {
-    /// The question for a part of a plan. A part whose fate is already known is added to `known` instead.
+    /// Converts a [`PlanPart`] to a question. A refusal or an ended run needs no decision, so its result is added to `known`
+    /// instead.
     pub(super) fn of(part: PlanPart, known: &mut Vec<DecisionPart>) -> Option<Question> {
         let (execution, start) = match part {
             PlanPart::Existing {
@@ -205,7 +206,8 @@ pub fn decide(
     let mut after = state.cloned();
     let mut events = Vec::new();
     if let (Some(start), Some(signal)) = (start, input.and_then(Input::signal)) {
-        // Imported history also starts runs of a paused journey, and they must make their first moves in the past.
+        // Imported history can start a run while the journey is paused. Ignore the pause, so that the run makes its first
+        // automatic moves at their historical time.
         let moment = Moment {
             gate: rules::Gate::Open,
             ..moment

@@ -30,7 +30,6 @@ impl ExecutionKey {
         ExecutionKey::new(state.journey.clone(), state.instance.clone(), state.run)
     }
 
-    /// Whether this is the execution's key.
     pub fn is(&self, state: &Execution) -> bool {
         state.is_run(&self.journey, &self.instance, self.run)
     }
@@ -39,7 +38,7 @@ impl ExecutionKey {
 /// One input for one customer.
 #[derive(Clone, Copy, Debug)]
 pub enum Input<'a> {
-    /// A signal whose ID is new.
+    /// A signal that has passed deduplication by ID.
     Signal(Delivery<'a>),
     /// Enters a member of an audience into a journey. The signal is the entry's cause, and reaches no other execution.
     Enrol(Enrolment<'a>, &'a Signal),
@@ -59,7 +58,8 @@ pub enum Input<'a> {
         attempt: u32,
         result: &'a AttemptResult,
     },
-    /// Takes one signal or timer that waited for a hold to end. Run 0 stands for the journey's [waiting entries](crate::waiting).
+    /// Processes one signal or timer that was queued during a hold. With run 0, releases a signal from the [customer's
+    /// queue](crate::waiting) for that journey instead.
     Release(&'a ExecutionKey),
     /// Ends an import. Its [`Replay`](super::Replay) fires the timers that are overdue.
     EndHistory,
@@ -76,7 +76,6 @@ pub enum Input<'a> {
 }
 
 impl<'a> Input<'a> {
-    /// The input that fires a timer.
     pub fn timer(execution: &'a ExecutionKey, timer: &'a Timer) -> Input<'a> {
         Input::Timer {
             execution,
@@ -94,7 +93,6 @@ impl<'a> Input<'a> {
         }
     }
 
-    /// The migration that a command asks for.
     pub fn migration(self) -> Option<&'a Migration> {
         match self {
             Input::Command(
@@ -138,7 +136,7 @@ impl<'a> Input<'a> {
     }
 }
 
-/// A signal, and how it reached its customer.
+/// A signal, with the results of linking its identifiers and any restriction on which executions receive it.
 #[derive(Clone, Copy, Debug)]
 pub struct Delivery<'a> {
     pub signal: &'a Signal,

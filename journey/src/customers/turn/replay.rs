@@ -7,19 +7,19 @@ use crate::owed::earliest_replay;
 use crate::time::Time;
 use std::sync::Arc;
 
-/// Lists the overdue turns, one at a time, because each can cause the next.
+/// Yields the overdue timers one at a time, because firing one can arm the next.
 #[derive(Default)]
 pub struct Replay {
     /// Timers due after this time do not fire yet, because more imported signals may precede them.
     until: Option<Time>,
     only: Option<ExecutionKey>,
-    /// The executions woken so far; `None` if this replay only fires timers.
+    /// The executions that have already re-evaluated their conditions after the import; `None` if this replay only fires timers.
     woken: Option<Vec<ExecutionKey>>,
     /// The next event number of each execution when its last timer fired. If the number has not advanced, the execution is stuck and is skipped.
     fired: Vec<(ExecutionKey, u64)>,
 }
 
-/// One overdue turn.
+/// Work that a history import has left for one execution: a timer to fire, or conditions to re-evaluate.
 pub struct Overdue {
     pub execution: ExecutionKey,
     /// The timer to fire; `None` to wake the execution with [`Input::Release`].
@@ -37,7 +37,7 @@ impl Overdue {
 }
 
 impl Replay {
-    /// The replay that comes before an input. Live traffic almost never has one.
+    /// The replay that must run before `input`, if a history import has left work pending. Almost always `None` for live traffic.
     pub fn before(input: Input<'_>, executions: &[Arc<Execution>]) -> Option<Replay> {
         let mut timers = executions.iter().flat_map(|e| &e.timers);
         let mut replay = Replay::default();

@@ -30,7 +30,8 @@ impl Queue<'_> {
         self.executions.iter().filter(|e| e.journey == self.journey)
     }
 
-    /// Whether signals can be released. Those in the executions' own queues come first, because they may end a run.
+    /// Whether the customer's queue for this journey can be released. Inputs that the executions themselves queued during a hold
+    /// go first, because they may end a run.
     fn is_open(&self) -> bool {
         match self.catalog.state(self.journey) {
             JourneyState::Held => false,
@@ -39,7 +40,8 @@ impl Queue<'_> {
         }
     }
 
-    /// The next step, if there is one to take now.
+    /// Finds the first queued signal that can be delivered to a run or tried as an entry, and the signals that no run needs any
+    /// more. Returns `None` if the queue is empty or everything in it must keep waiting.
     pub(crate) fn next_step(&self) -> Option<Taken> {
         if !self.is_open() {
             return None;
@@ -65,7 +67,8 @@ impl Queue<'_> {
                 false,
             ))
         }));
-        // The instances of the entries that are staying queued. Their runs will need the signals behind them.
+        // The instance keys of the entry signals that must stay queued. Later signals for those instances stay too, for the runs
+        // that the entries will start.
         let mut entering: Vec<Option<String>> = Vec::new();
         for (waiting, index) in queue.iter().zip(0..) {
             let instance = instance(&live, customer, waiting);
@@ -127,7 +130,8 @@ pub fn can_release(
     queue.next_step().is_some()
 }
 
-/// Whether an execution's timers and actions must wait until it has received more of the waiting signals.
+/// Whether an execution's timers and actions must wait until it has received more of the signals that were queued while its
+/// journey was paused.
 pub fn is_catching_up(
     catalog: &dyn Catalog,
     customer: &Customer,
@@ -147,10 +151,11 @@ pub fn is_catching_up(
         && (!queue.is_open() || queue.next_step().is_some())
 }
 
-/// When a timer would have been due without the pause, for a run that has yet to get a signal that arrived at `arrival`.
+/// When a timer would have been due had the journey not been paused. `arrival` is the arrival time of a queued signal that the
+/// run has not received yet.
 ///
-/// The delay caused by the pause is the visit's processing time minus its event time. The start of the run is used
-/// instead for journey-wide timers, and if the visit's event time is later than `arrival`.
+/// The delay caused by pausing is the visit's processing time minus its event time. The start of the run is used instead for
+/// journey-wide timers, and if the visit's event time is later than `arrival`.
 pub(crate) fn unpaused_due(run: &Execution, timer: &Timer, arrival: Time) -> Time {
     let began = match timer.visit == 0 || arrival < run.visit.began.occurred {
         true => &run.started,
@@ -164,8 +169,8 @@ pub(crate) fn unpaused_due(run: &Execution, timer: &Timer, arrival: Time) -> Tim
     timer.due.plus(Span(-delay))
 }
 
-/// Whether a signal must stay queued because it is meant for a later stage: the current stage has no use for it, and
-/// without the pause the run would have moved on before it arrived.
+/// Whether a signal must stay queued because it is meant for a later stage: the current stage has no use for it, and had the
+/// journey not been paused, the run would have moved on before the signal arrived.
 pub(crate) fn is_early(
     version: &Compiled,
     customer: &Customer,
@@ -195,7 +200,8 @@ pub(crate) fn is_early(
         && !is_used(version, customer, run, waiting)
 }
 
-/// Whether a signal may overtake queued signals that are meant for a later stage. An entry signal may only if its type can also move a run.
+/// Whether the run can use a signal now, so that it may overtake queued signals that are meant for a later stage. An entry signal
+/// qualifies only if a transition or exit rule also names its type.
 fn is_urgent(version: &Compiled, customer: &Customer, run: &Execution, waiting: &Waiting) -> bool {
     (waiting.entry.is_none() || version.moves_on(&waiting.signal.kind))
         && is_used(version, customer, run, waiting)

@@ -92,7 +92,7 @@ impl DecisionBuilder<'_> {
         if let Some(error) = error {
             self.failed(&owed, &error);
         }
-        // A held execution evaluates its conditions when it is resumed.
+        // Re-evaluate the conditions with the action's result. If the execution is held, `go_on` leaves that until it is resumed.
         if self.unsettled && !self.state.is_ended() {
             self.go_on();
         }

@@ -17,7 +17,7 @@ fn bit(entry: usize) -> Entries {
 }
 
 impl DecisionBuilder<'_> {
-    /// The entries whose type and `where` the signal meets.
+    /// The entries of an `all` trigger whose signal type and `where` match this signal.
     pub(super) fn fitting_entries(
         &mut self,
         transition: &Transition,
@@ -47,8 +47,8 @@ impl DecisionBuilder<'_> {
         let mut signals: Vec<Entries> = seen.map(|s| bit(s.step as usize)).collect();
         let satisfied = signals.iter().fold(0, |all, one| all | one);
         if let Some(Progress::Matched(noted)) = self.state.progress(&transition.place) {
-            // Matches left from an earlier visit do no harm: `signals` is empty until this visit's first match, which
-            // overwrites them.
+            // `noted` may be left over from an earlier visit. That is harmless: `signals` is empty until this visit's first
+            // match, which overwrites the stored value.
             for (signal, noted) in signals.iter_mut().zip(noted) {
                 *signal = noted;
             }

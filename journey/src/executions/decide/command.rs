@@ -124,8 +124,8 @@ impl DecisionBuilder<'_> {
             actor: by.actor,
             reason: by.reason,
         });
-        // Waiting inputs are released one at a time. If there are none, check for conditions that became true during the
-        // hold.
+        // Re-evaluate the conditions, which may have become true during the hold. If inputs are queued, `go_on` leaves that until
+        // the last one is released.
         self.go_on();
         Ok(())
     }

@@ -76,7 +76,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Sets a fact, and notes whether its value changed.
+    /// Sets a fact. If its value changed, flags the conditions for re-evaluation.
     pub(super) fn set_fact(&mut self, path: String, value: Value) {
         self.set_fact_of(path, value, None);
     }

@@ -136,7 +136,7 @@ impl DecisionBuilder<'_> {
         }))
     }
 
-    /// Gives the journey the new status of an action that it awaits.
+    /// Updates `action.<name>.status` for an action with an `await` name, and re-evaluates the conditions.
     fn tell(&mut self, failed: &Failed, status: &str) {
         let Some(name) = failed
             .action

@@ -1,4 +1,4 @@
-//! The journey's goal, and the goals of the experiments that an execution counts in.
+//! Records when an execution reaches its journey's goal, and credits the experiments that it takes part in.
 
 use super::DecisionBuilder;
 use crate::adoption::Milestone;
@@ -57,7 +57,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// The goal that a version sets for an assignment, with a window that starts at `from`.
+    /// What counts as a success in an experiment under `version`: the goal's stage, and its time window starting at `from`.
     pub(super) fn target(&self, version: &Compiled, from: Time, signal: Option<&Signal>) -> Target {
         let goal = version.goal.as_ref();
         let within = goal.and_then(|goal| goal.within.as_ref());

@@ -24,8 +24,8 @@ pub(super) struct Replay {
     pub now: Time,
     /// How far the import has got: no more signals will arrive from before this time.
     pub until: Time,
-    /// Whether the input was queued during a hold. The import may be over by now, so new replay timers are queued for
-    /// the release to fire.
+    /// Whether the imported input is being released after a hold. The import may have ended by now and would never fire new
+    /// overdue timers, so they join the hold's queue instead.
     pub releasing: bool,
 }
 
@@ -49,7 +49,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Fires a replay timer as of its historical due time.
+    /// Fires a timer that imported history left overdue, with the clock set back to its due time.
     pub(super) fn replay_timer(&mut self, timer: &Timer, replay: Replay) {
         let began = self.state.visit.began.at;
         if self.state.visit.number < limits::HISTORY_VISITS {
@@ -58,7 +58,7 @@ impl DecisionBuilder<'_> {
             self.count_after(timer, replay.until);
             return;
         }
-        // So many visits suggest a loop of timers. Skip ahead to `replay.until`, as after a long outage.
+        // Reaching the visit limit suggests a loop of timed transitions. Skip ahead to `replay.until`, as after a long outage.
         self.rewind(replay.until.max(began), replay);
         let message = format!(
             "the history import reached {} visits, so it skipped the rest of the overdue timers; check the stage",
@@ -82,8 +82,8 @@ impl DecisionBuilder<'_> {
         self.replay.is_some() && self.occurred < self.state.started.occurred
     }
 
-    /// Records that imported history has changed the customer. The execution does not react until it is woken or gets a live
-    /// input, because a later imported row may change the customer again.
+    /// Records that imported history has changed the customer. A later row may change them again, so conditions are not evaluated
+    /// until the import sends `Input::Wake` or a live input arrives.
     pub(super) fn leave_wake(&mut self) {
         let is_concerned =
             self.compiled.wakes_on_customer || self.changed || self.state.awaits_wake();

@@ -26,7 +26,7 @@ impl<'a> DecisionBuilder<'a> {
             .collect()
     }
 
-    /// Restarts every trigger that the signal matches.
+    /// Restarts each `idle` trigger in the current stage for which the signal counts as activity.
     pub(super) fn restart_idle(&mut self, signal: &Signal) {
         for way in self.idle_transitions() {
             let overdue = overdue_since(&self.state, way);
@@ -37,7 +37,7 @@ impl<'a> DecisionBuilder<'a> {
         }
     }
 
-    /// Restarts one trigger from the signal's event time, if the signal matches it.
+    /// Restarts an `idle` trigger from the signal's event time, if the signal counts as activity for it.
     pub(super) fn observe_activity(&mut self, way: &Transition, signal: &Signal) {
         if !way.is_restarted_by(&signal.kind) {
             return;
@@ -77,8 +77,9 @@ impl<'a> DecisionBuilder<'a> {
         (self.customer.activity).last_active(self.compiled, way, instance)
     }
 
-    /// Restarts a trigger from `time`, and returns whether it did. An idle period in imported history that had already
-    /// run out is not restarted, or one page view today would schedule a reminder for each of last year's carts.
+    /// Restarts an `idle` trigger from `time`, and returns whether it did. An imported visit whose period had run out by `time`
+    /// is not restarted. Otherwise, after importing last year's abandoned carts, one page view today would schedule a reminder
+    /// for each.
     fn count(&mut self, way: &Transition, time: Option<Time>) -> bool {
         let was_over = overdue_since(&self.state, way).is_some_and(|due| Some(due) <= time);
         !was_over && self.restart_if_later(way, time)
@@ -107,9 +108,11 @@ impl<'a> DecisionBuilder<'a> {
         latest
     }
 
-    /// Restarts a replayed `idle` timer whose `when` was false, from the customer's next activity. If the import
-    /// (`until`) has not reached that activity, a row in between may still make `when` true, so the timer is instead
-    /// armed to fire again after the next row.
+    /// Handles an `idle` timer that fired during a history import while its `when` was false, by restarting it from the
+    /// customer's next activity.
+    ///
+    /// The import has only reached `until`. If that activity is later, a row in between may still make `when` true, so the timer
+    /// is instead armed to fire again just after `until`.
     pub(super) fn count_after(&mut self, timer: &Timer, until: Time) {
         let stays = !self.state.is_ended() && self.state.visit.number == timer.visit;
         let has_fired = self.state.timers.iter().all(|t| t.place != timer.place);
@@ -145,7 +148,8 @@ impl<'a> DecisionBuilder<'a> {
         for way in self.idle_transitions() {
             let instance = self.state.instance.as_deref();
             let last = missed.last_active(self.compiled, way, instance);
-            // If the other customer's run has the same trigger, it has already checked every signal since its idle period began.
+            // If the other customer's run has the same trigger, use the last activity that it recorded. It tested each signal
+            // against `where`, so it is more precise than the activity summary.
             let checked = rivals.iter().filter_map(|(rival, version)| {
                 let mut ways = stage_named(version, &rival.visit.stage)?.transitions.iter();
                 let same = ways.find(|w| is_same_trigger(w, way) && !rival.has_acted(&w.place))?;

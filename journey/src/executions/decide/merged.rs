@@ -24,8 +24,8 @@ use std::collections::BTreeMap;
 /// An execution that a merge ends, in its state before the merge.
 pub(crate) struct Predecessor<'a> {
     pub state: &'a Execution,
-    /// True if the execution lost to the survivor. False if it ends because the other customer has finished the journey, so that
-    /// it concerns something earlier, such as a previous purchase.
+    /// True if the execution ends because a duplicate run survives in its place. False if it ends because the other customer has
+    /// already finished the journey; its data then belongs to that finished case, such as an earlier purchase.
     pub is_rival: bool,
 }
 
@@ -49,7 +49,8 @@ impl Merging<'_> {
     pub(crate) fn end(&self, state: &Execution, has_survivor: bool) -> Vec<Event> {
         let mut deciding =
             DecisionBuilder::new(self.compiled, self.customer, state.clone(), self.moment);
-        // Imported history ends a run at the row's time, unless the run started later. Its tasks are cancelled in the present.
+        // If an imported row causes the merge, the run ends at the row's time, unless it started after that. Its open tasks are
+        // cancelled now in either case.
         if deciding.is_before_start() || !deciding.has(Feature::Corrections) {
             deciding.at = self.moment.at;
         }
@@ -121,8 +122,8 @@ impl DecisionBuilder<'_> {
                 patterns = self.inherit_progress(state, version);
             }
         }
-        // A run that is not a rival concerns something already finished, such as an earlier purchase. Inherit only
-        // those of its queued signals that occurred after this run began.
+        // If `other` ends because the journey was already finished, its older queued signals belong to that finished case, such
+        // as an earlier purchase. Inherit only the signals that occurred after this run began.
         let earliest = (!other.is_rival).then_some(self.state.started.occurred);
         let mut signal_times = Vec::new();
         for signal in state.waiting.iter().filter(|s| s.time >= earliest) {
@@ -162,8 +163,8 @@ impl DecisionBuilder<'_> {
         self.is_before_start() && other.started.occurred <= self.occurred
     }
 
-    /// Fills in the goal of an inherited assignment from its original `run`, because goals were not stored below
-    /// feature level 9.
+    /// Fills in the goal of an inherited experiment assignment that has none, using the `run` that it came from. Goals were not
+    /// stored below feature level 9.
     fn with_target(&self, assigned: &Assigned, run: &Execution, catalog: &dyn Catalog) -> Assigned {
         let mut assigned = assigned.clone();
         if assigned.target.is_none() {

@@ -19,19 +19,18 @@ use crate::wait::Wait;
 /// The transition and signal behind a move, if any.
 #[derive(Clone, Copy)]
 pub(crate) struct MoveContext<'a> {
-    /// The transition whose values are kept and whose actions run.
+    /// The transition whose `keep` values are stored and whose actions run.
     pub transition: Option<&'a Transition>,
     /// The signal that the move's expressions see.
     pub signal: Option<&'a Signal>,
 }
 
-/// The place of a stage's `stalled_after`.
 pub(crate) fn stalled_place(stage: &str) -> String {
     Part::StalledAfter.of(stage).to_string()
 }
 
 impl DecisionBuilder<'_> {
-    /// Takes a transition: moves, or only acts if it has no `to`.
+    /// Takes a transition. Without `to`, it runs its actions and stays in the stage.
     pub(super) fn take(&mut self, transition: &Transition, cause: Cause, signal: Option<&Signal>) {
         let Some(to) = transition.to else {
             self.emit(EventKind::Acted {
@@ -401,8 +400,8 @@ impl DecisionBuilder<'_> {
                         }
                     }
                     Trigger::After(wait) => self.rearm_wait(visit, TimerKind::Delay, place, wait),
-                    // Don't restart an `absent` wait that its signal or timer has ended. With `after`, only that signal
-                    // starts the wait.
+                    // Don't re-arm an `absent` trigger that has been cancelled or has timed out. If it has `after`, only the
+                    // `after` signal may arm it.
                     Trigger::Absent { after, within, .. } => {
                         let settled = after.is_some() || self.state.patterns.contains_key(place);
                         if self.armed(place) || !settled {
@@ -486,8 +485,8 @@ impl DecisionBuilder<'_> {
                 timer.due != due && !(timer.waits && self.due_stays),
                 timer.round.saturating_add(1),
             ),
-            // No timer is armed. Arm one in the past only if it has not fired in this visit, which `patterns` records.
-            // Journey deadlines have no such record, so they are never re-armed in the past.
+            // No timer is armed. If the new due time is in the past, arm one only if it has not already fired in this visit,
+            // which `patterns` records. Journey deadlines have no such record, so they are re-armed only for a future time.
             None => (
                 due > self.at || (visit != 0 && !self.state.patterns.contains_key(place)),
                 1,
@@ -538,7 +537,8 @@ impl<'a> DecisionBuilder<'a> {
                 let has_fired = self.state.patterns.contains_key(&way.place);
                 due.is_ok_and(|due| due > self.at || !(has_fired || way.skips(due, self.at)))
             };
-            // A date that arrives in this decision is armed only after the conditions have been tried.
+            // Timers are rescheduled after conditions are evaluated, so a date that has only just arrived has no timer yet.
+            // `will_fire` covers that case.
             if self.armed(&way.place)
                 || matches!(&way.trigger, Trigger::At(time) if will_fire(time))
             {

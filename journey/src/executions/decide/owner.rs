@@ -29,7 +29,7 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Assigns a new action to the owner, if it is a task for them.
+    /// Assigns a newly created task to the journey's `owner`, if it is addressed to them.
     pub(super) fn assign_to_owner(&mut self, action: &Action, number: u64) {
         if self.replay.is_none()
             && action.kind.goes_to(Destination::Person)

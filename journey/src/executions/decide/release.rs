@@ -44,8 +44,8 @@ impl DecisionBuilder<'_> {
             until,
             releasing: true,
         };
-        // If nothing is queued, leave any replay timers alone: the import that armed them is still running and will
-        // fire them.
+        // Fire the timers that a history import left overdue only if inputs are queued. Otherwise the import is still running,
+        // and will fire them itself.
         let overdue = next_replay(&self.state, until, |_| self.state.has_waiting());
         if let Some(overdue) = overdue.cloned() {
             self.replay_timer(&overdue, replay);
@@ -65,8 +65,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// The earliest live timer that came due before the first waiting signal. If that signal was imported, `imported_at`
-    /// is its time, which counts instead of its arrival.
+    /// The earliest timer that was queued during a hold and must fire before the first queued signal. If that signal was
+    /// imported, the timer must also have been due by its event time, `imported_at`.
     fn first_waiting_timer(&self, imported_at: Option<Time>) -> Option<Timer> {
         let none = self.state.waiting.is_empty();
         let waiting = self.state.timers.iter();

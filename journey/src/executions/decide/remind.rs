@@ -60,7 +60,8 @@ impl DecisionBuilder<'_> {
             if !sent.contains(&round) && self.wants(&reminder.place, reminder.when.as_ref(), round)
             {
                 sent.push(round);
-                // Record the round before creating its actions, because actions older than that record count as outdated.
+                // Record the round as sent before creating its actions. `reminder::outdated` withdraws messages that precede this
+                // event, taking them for an earlier round's.
                 self.emit(Progress::Reminded(schedule.date, sent).note(&reminder.place));
                 self.owe_round(&reminder.actions, round);
             }

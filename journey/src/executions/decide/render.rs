@@ -39,10 +39,10 @@ pub(crate) fn notes_path(name: &str) -> String {
     format!("action.{name}.notes")
 }
 
-/// Identifies an action by its place, its target and the signal that caused it, so that resending the signal after a restore
-/// gives the same result even if the body contains the time. Without a signal, the body identifies it instead.
+/// A hash of an action's place, target and causing signal, for its idempotency key. Resending the signal after a restore gives
+/// the same hash even if the body contains the current time. Without a signal, the body is hashed instead.
 ///
-/// Receivers compare keys across releases, so this calculation must never change.
+/// Receivers compare idempotency keys across releases, so this calculation must never change.
 fn fingerprint(action: &Action, to: &str, body: &[u8], signal: Option<&Signal>) -> u64 {
     let cause = match signal {
         Some(signal) => [signal.source.as_bytes(), signal.id.as_bytes()],
@@ -191,8 +191,8 @@ fn render(
         && let (Body::Map(written), Value::Map(body)) = (&action.body, &mut body)
         && let Some(Body::Text(text)) = written.get("text")
     {
-        // Mail clients turn URLs in plain text into links, so render the text again with the values in URLs encoded. A
-        // fresh budget avoids charging for the same text twice.
+        // Mail clients turn URLs in plain text into links, so render the text again, URL-encoding any values inserted into them.
+        // Use a fresh rendering budget, because this text has already been counted once.
         let text = mark(text, base, scope, &Budget::default())?.plain_text()?;
         body.insert("text".to_owned(), Value::String(text));
     }

@@ -38,7 +38,7 @@ pub fn repair_time(
         deciding.arm(timer.visit, timer.kind, &timer.place, due, timer.round);
     }
     if !state.is_ended() {
-        // This restores the reminders and dates that were skipped because they seemed to be past.
+        // Re-arm the reminders and dates that were skipped because the wrong clock made them look past.
         deciding.rearm();
     }
     let unchanged = Execution {
@@ -88,7 +88,8 @@ impl<'a> DecisionBuilder<'a> {
         }
     }
 
-    /// A timer's due time if it is counted from the present. Also updates the pin that a migration gave it.
+    /// A timer's corrected due time, with a wait that began in the future counted from now instead. Also updates any due time
+    /// that a migration preserved for it (see [`pins`]).
     fn repaired_due(&self, timer: &Timer, patterns: &mut Patterns) -> Option<Time> {
         let (wait, start) = self.wait_of(timer)?;
         let (now, pin) = (self.at, patterns.get_mut(&pinned_key(&timer.place)));

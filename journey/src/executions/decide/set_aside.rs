@@ -14,7 +14,8 @@ pub const PANICKED: &str = "an input could not be processed because of a bug in 
 
 /// Records an incident, and holds the execution unless it has ended. Returns the events and the new state.
 ///
-/// `undecided` is an input that panics even during a hold. It is recorded without the rules that would normally see it.
+/// `undecided` is an input that causes a panic even while the execution is held. It is queued or recorded without evaluating the
+/// journey's rules.
 pub fn set_aside(
     compiled: &Compiled,
     state: &Execution,

@@ -91,8 +91,8 @@ impl DecisionBuilder<'_> {
         self.changed = false;
         self.by_timer = false;
         self.trace = signal.trace;
-        // While the execution is waiting to be woken after an import, the customer's values are not final, so further imported
-        // rows must not act on them.
+        // If an import has already deferred this execution's conditions (`awaits_wake`), further imported rows must not trigger
+        // them either: the customer's values are not final until the import ends.
         self.customer_new = self.take_wake()
             || (self.compiled.wakes_on_customer
                 && tells_of_customer(self.compiled, signal)
@@ -135,7 +135,8 @@ impl DecisionBuilder<'_> {
     pub(crate) fn begin(&mut self, signal: &Signal) {
         self.ignores_departures = true;
         if self.waited {
-            // Copy the signal into the timeline: it was recorded before the execution began, and a migration may need its values.
+            // The entry signal was queued while the journey was paused, so it was recorded before this execution began. Copy it
+            // into the timeline, where a later migration may need to replay it.
             self.emit(EventKind::SignalWaits(Box::new(signal.clone())));
             self.emit(EventKind::SignalTaken);
         }
@@ -321,7 +322,8 @@ impl DecisionBuilder<'_> {
                 }
                 let (step, note) = self.satisfy_entry(transition, kinds, fitting);
                 let open = (0..kinds.len()).filter(|s| !self.saw(place, *s)).count();
-                // A pattern that was completed within its window stays complete.
+                // Check `within` only while signals are still missing. An `all` trigger that was completed in time stays
+                // complete.
                 if open > 0
                     && let Some(late) = self.out_of_window(place, within.as_ref())?
                 {
@@ -335,7 +337,7 @@ impl DecisionBuilder<'_> {
             }
             Trigger::Sequence { kinds, within, .. } => {
                 let next = self.state.patterns.get(place).map_or(0, Vec::len);
-                // A signal of the last type re-evaluates a completed sequence.
+                // Once a sequence is complete, another signal matching its last step re-evaluates `when` without adding a step.
                 let step = if next < kinds.len() { Some(next) } else { None };
                 let expected = step.unwrap_or(kinds.len().saturating_sub(1));
                 if kinds.get(expected) != Some(&signal.kind)
@@ -411,7 +413,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Counts a signal as `step` of a pattern that has `open` steps left.
+    /// Counts a signal as `step` of an `all` or `sequence` trigger that still lacks `open` steps. The transition fires if that
+    /// completes the trigger and `when` holds.
     fn pattern(
         &mut self,
         transition: &Transition,
@@ -468,7 +471,8 @@ impl DecisionBuilder<'_> {
             .is_some_and(|s| s.iter().any(|s| s.step as usize == step))
     }
 
-    /// Records a step, first clearing the pattern's progress if it is full.
+    /// Records that a signal matched `step` of a trigger, first clearing the trigger's progress if it has reached
+    /// [`limits::PATTERN_SIGNALS`].
     fn saw_step(&self, place: &str, step: u32) -> Match {
         let seen = EventKind::Seen {
             place: place.to_owned(),

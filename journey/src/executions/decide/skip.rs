@@ -38,8 +38,8 @@ pub fn skip(
         };
         match from.eval(&compiled.base, &scope(Some(signal))) {
             Err(Miss::Unknown(_)) => false,
-            // Only a variable that does not read the signal can be unaffected. A value from a signal has its event time recorded
-            // even if it is unchanged.
+            // Compare values only if the variable does not read the signal. If it does, even an unchanged value records a new
+            // event time, so the signal cannot be skipped.
             Ok(value) if !from.uses("signal") => {
                 let value = fit(variable.kind, value, &compiled.base, state).ok();
                 let both = state.vars.get(&variable.name).zip(value);

@@ -9,7 +9,8 @@ use crate::signal::Signal;
 use crate::split::{Assigned, Split};
 
 impl DecisionBuilder<'_> {
-    /// Leaves a split stage. Splits cannot form a loop, so the recursion through `go` ends.
+    /// Assigns the customer to a group and moves to that group's stage. Splits cannot form a loop, so the recursion through `go`
+    /// terminates.
     pub(super) fn pass_split(&mut self, split: &Split, signal: Option<&Signal>) {
         let (compiled, customer) = (self.compiled, self.customer);
         let stored = customer.assignment(&compiled.name, &split.name);

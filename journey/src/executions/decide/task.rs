@@ -79,7 +79,8 @@ impl DecisionBuilder<'_> {
         Ok(())
     }
 
-    /// Cancels the open tasks that have `cancel_on_leave`. Call it before the actions that leaving causes.
+    /// Cancels the open tasks that have `cancel_on_leave`. Call this before creating the `leave` and transition actions, or their
+    /// tasks would be cancelled too.
     pub(super) fn cancel_tasks(&mut self) {
         let has_migrated_actions = self.state.owed.iter().any(|owed| owed.carried.is_some());
         if !self.compiled.features.contains(&Feature::TaskOutcomes) && !has_migrated_actions {

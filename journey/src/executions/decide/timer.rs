@@ -25,7 +25,8 @@ impl DecisionBuilder<'_> {
             return;
         };
         let stale = visit != 0 && visit != self.state.visit.number;
-        // Replay timers fire only while history is replayed, and ordinary timers only outside a replay.
+        // Timers that a history import left overdue (`replay_at`) fire only during a replay, and ordinary timers only outside
+        // one.
         let foreign = timer.replay_at.is_some() != self.replay.is_some();
         if stale || foreign || timer.waits || self.at < timer.due {
             return;

@@ -20,9 +20,7 @@ use std::sync::Arc;
 /// The values that the new version would have collected.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Filled {
-    /// Facts by path.
     pub facts: BTreeMap<String, Fact>,
-    /// Variables by name.
     pub vars: BTreeMap<String, Value>,
     /// The signals of the current visit that count towards each new or changed trigger, by its place.
     pub progress: BTreeMap<String, Vec<RecentSignal>>,
@@ -30,7 +28,8 @@ pub struct Filled {
     pub notes: BTreeMap<String, Progress>,
 }
 
-/// Reads an execution's timeline one decision at a time, so its memory does not grow with the timeline.
+/// Computes [`Filled`] by replaying an execution's timeline on the new version. It reads one decision at a time, so memory use
+/// does not grow with the timeline.
 pub struct Backfill {
     old: Arc<Compiled>,
     new: Arc<Compiled>,
@@ -144,7 +143,7 @@ impl Backfill {
         self.has_start
     }
 
-    /// The values that only the new version uses.
+    /// Returns the facts, variables and trigger progress that were rebuilt for the new version.
     ///
     /// # Errors
     /// The timeline was incomplete, so the values could be wrong.
@@ -214,7 +213,8 @@ impl Backfill {
     }
 }
 
-/// The new version's `all`, `sequence`, `absent` and `idle` transitions that cannot keep the progress of the old `stage`.
+/// The `all`, `sequence`, `absent` and `idle` transitions whose progress must be rebuilt, because the old `stage` has no
+/// equivalent trigger.
 pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transition> {
     let (Some(old), Some(new)) = (
         stage_named(versions.old, stage),

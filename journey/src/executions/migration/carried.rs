@@ -1,5 +1,5 @@
-//! Applies a migration to the state. Pending and failed actions keep their places, so they remember the version that those
-//! places refer to.
+//! Applies a migration to an execution's state. Pending and failed actions still refer to their definitions in the old version,
+//! so each records which version that is.
 
 use super::Migrated;
 use crate::event::Action;
@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 pub struct Carried {
     /// The version that defines the action.
     pub version: u32,
-    /// The visit during which the execution left `version`.
+    /// The visit during which the execution was migrated away from `version`.
     pub visit: u32,
     /// The name that the visit's stage has in `version`.
     pub stage: String,
@@ -83,7 +83,6 @@ impl Execution {
     }
 }
 
-/// The effect of [`Migrated`] on the state.
 pub(crate) fn apply(state: &mut Execution, migrated: &Migrated) {
     let owed = state.owed.iter_mut().map(|o| (&o.action, &mut o.carried));
     let failed = state.failed.iter_mut().map(|f| (&f.action, &mut f.carried));

@@ -60,7 +60,8 @@ impl Versions<'_> {
             (old, |t: &Transition| profile(t, self.mapped(t.to))),
             (new, |t: &Transition| profile(t, name(self.new, t.to))),
         );
-        // A trigger keeps its progress even if its transition now leads elsewhere.
+        // Pair the remaining transitions by trigger alone, so that a trigger keeps its progress even if its target stage has
+        // changed.
         for index in 0..pairs.len() {
             let (None, new) = pairs[index] else { continue };
             let is_free = |old: &Transition| {
@@ -169,8 +170,8 @@ fn source(expression: Option<&Expression>) -> String {
     expression.map(|e| e.source.clone()).unwrap_or_default()
 }
 
-/// Pairs the most similar parts of each group first. Parts without a group are paired if they are equal, or if they are the
-/// only ones left.
+/// Pairs old and new items that have the same [`Profile::group`], most similar first. Items without a group are paired if they
+/// are equal, or if only one is left on each side.
 fn pair<'t, T>(
     (old, old_profile): (&'t [T], impl Fn(&T) -> Profile),
     (new, new_profile): (&'t [T], impl Fn(&T) -> Profile),

@@ -20,7 +20,6 @@ pub enum TimerFate {
     Dropped,
 }
 
-/// One timer of a migrated execution.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TimerChange {
     /// The timer's place in the new version or, if it is dropped, in the old one.

@@ -65,13 +65,14 @@ impl DecisionBuilder<'_> {
                 ours.extend(added);
             }
             Trigger::Sequence { within, .. } => ours = self.in_window(within.as_ref(), theirs),
-            // Step 0 is the signal that cancels the absence. It counts even if this run's period has run out.
+            // Step 0 records that the signal arrived, which cancels the `absent` trigger. Inherit it even if this run's timer has
+            // already fired.
             Trigger::Absent { after: None, .. } => {
                 let cancels = |seen: &&RecentSignal| seen.step == 0;
                 let cancelled = theirs.iter().find(cancels)?;
                 return (ours.iter().find(cancels).is_none()).then(|| vec![*cancelled]);
             }
-            // Step 0 starts a period, and step 1 cancels it.
+            // With `after`, step 0 is the signal that starts the `absent` period, and step 1 is the signal that cancels it.
             Trigger::Absent { .. } => {
                 let started = *ours.last().filter(|_| self.armed(&way.place))?;
                 let cancels = |seen: &&RecentSignal| seen.step == 1 && seen.at >= started.at;
@@ -82,7 +83,7 @@ impl DecisionBuilder<'_> {
         (ours.len() > before).then_some(ours)
     }
 
-    /// The signals that arrived before this run's window closed.
+    /// The signals in `seen` that arrived before the trigger's `within` window closed for this visit.
     fn in_window(&self, within: Option<&Wait>, seen: &[RecentSignal]) -> Vec<RecentSignal> {
         let (began, base) = (self.state.visit.began.at, &self.compiled.base);
         let end = within.map(|wait| wait.due(began, base, &self.scope(None)).ok());
@@ -90,7 +91,8 @@ impl DecisionBuilder<'_> {
         seen.iter().take_while(is_in_time).copied().collect()
     }
 
-    /// Truncates an `all` trigger's recorded matches to this visit's own signals, so that stale matches are not attributed to inherited signals.
+    /// Truncates an `all` trigger's [`Progress::Matched`] list to the `own` signals of this visit. Any further items are left
+    /// over from an earlier visit, and would be taken to describe the inherited signals.
     fn shorten_note(&mut self, place: &str, own: usize, inherits: bool) {
         if let Some(Progress::Matched(noted)) = self.state.progress(place)
             && inherits
@@ -100,7 +102,8 @@ impl DecisionBuilder<'_> {
         }
     }
 
-    /// Marks a round as sent if `other` has sent it for the same date, and this run has sent nothing as recent.
+    /// Marks a reminder round as sent if `other` has sent it for the same date, unless this run has sent that round or a later
+    /// one.
     fn inherit_reminders(&mut self, other: &Execution, theirs: &Stage, ours: &Stage) {
         for (theirs, ours) in counterparts::reminders(&theirs.reminders, &ours.reminders) {
             let (Some(theirs), Some(schedule)) = (theirs, self.schedule(ours)) else {
@@ -131,7 +134,8 @@ fn has_unsent(state: &Execution, way: &Transition) -> bool {
     messages.any(|message| state.owed.iter().any(|o| o.action.place == message.place))
 }
 
-/// Whether the merge withdraws every message of a round, so that the survivor can send it without repeating any.
+/// Whether all of a reminder round's messages are still pending and will be withdrawn by the merge. The surviving run can then
+/// send the round without duplicates.
 fn is_withdrawn_whole(state: &Execution, round: &[Action]) -> bool {
     let is_withdrawn = |message: &Action| {
         (!message.options.required || message.options.only_in_stage == Some(true))

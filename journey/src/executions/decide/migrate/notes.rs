@@ -10,7 +10,7 @@ pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote
     let note = |place: &str| before.progress(place);
     let mut notes: Vec<MovedNote> = Vec::new();
     let mut keep = |from: &str, to: &str, progress: Progress| {
-        // Two old stages may map to the same new stage, in which case the first note wins.
+        // Two old stages may map to the same new stage. Keep the first progress found; the current stage is checked first.
         if notes.iter().all(|note| note.to != to) {
             notes.push(progress.moved(from, to));
         }

@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 pub(super) struct Transfer {
     pub timers: Vec<Timer>,
     pub patterns: BTreeMap<String, Vec<RecentSignal>>,
-    /// Whether a stage deadline that has passed still exists.
+    /// Whether the execution stays overdue, because a stage deadline that has passed also exists in the new version.
     pub overdue: bool,
     /// The new place of each timer that continues, by its old place.
     pub places: BTreeMap<String, String>,
@@ -29,7 +29,7 @@ pub(super) struct Transfer {
     pub errors: Vec<(String, String)>,
 }
 
-/// A part of a journey that arms a single timer.
+/// A transition, deadline, repeat or `stalled_after`, reduced to what is needed to compute its timer.
 #[derive(Clone, Copy)]
 struct Timed<'a> {
     place: &'a str,
@@ -43,7 +43,7 @@ enum Timing<'a> {
     At(&'a Transition, &'a Expression),
 }
 
-/// The state of a wait on the old version.
+/// Whether a timer had been armed, or had already fired, before the migration.
 #[derive(Clone, Copy)]
 enum Progress<'a> {
     NotStarted,
@@ -145,7 +145,7 @@ impl Transfer {
             mover.wait(new, mover.progress(old), before.visit.began.at);
         }
         mover.deadlines(TimerKind::StageDeadline, &old.deadlines, &new.deadlines);
-        // Timers that are due together fire in the order in which they were armed.
+        // Restore the original order, because timers with the same due time fire in the order in which they were armed.
         let mut result = mover.result;
         result.timers.sort_by_key(|new| {
             let mut old = before.timers.iter();
@@ -224,7 +224,8 @@ impl<'a> Mover<'a> {
             progress => progress,
         };
         let keeps_pattern = match (&new.trigger, Timed::of(new)) {
-            // This absence period starts with a signal, so it runs only if it was already pending or the replay found that signal.
+            // With `after`, the `absent` period starts at a signal. It needs a timer only if it had one before, or if replaying
+            // the timeline found that signal.
             (Trigger::Absent { after: Some(_), .. }, Some(timed)) => {
                 let start = seen.last().filter(|signal| signal.step == 0);
                 match (progress, start) {
@@ -289,13 +290,14 @@ impl<'a> Mover<'a> {
         }
     }
 
-    /// Transfers one wait. `start` is when it would have begun on the new version.
+    /// Carries one timer over to the new version. `start` is when its wait would have begun had the execution always been on that
+    /// version.
     fn wait(&mut self, new: Timed<'_>, progress: Progress<'_>, start: Time) {
         let (base, now) = (&self.versions.new.base, self.scope.now);
         let recompute = self.versions.migration.recompute;
         let computed = new.due(start, base, &self.scope);
-        // Later decisions recompute these waits from the definition, so keeping another due time needs a pin (see
-        // `pins`).
+        // These timers are recomputed from the definition later on, which would overwrite a due time kept from the old version. A
+        // pin prevents that (see `pins`).
         let needs_pin = new.follows_data()
             || new.follows_zone()
             || matches!(new.kind, TimerKind::Delay | TimerKind::Absent);
