@@ -55,7 +55,10 @@ pub enum EventKind {
         changed: bool,
     },
     /// A transition's `keep` stored a value.
-    Kept { name: String, value: Value },
+    Kept {
+        name: String,
+        value: Value,
+    },
     /// A pattern (`all`, `sequence`, `absent … after`) of the current visit saw one of its signals.
     Seen {
         /// The transition's path in the journey definition.
@@ -206,9 +209,15 @@ pub enum EventKind {
         by: By,
     },
     /// An operator put the execution on hold. Signals are queued until it is resumed.
-    Held { actor: String, reason: String },
+    Held {
+        actor: String,
+        reason: String,
+    },
     /// An operator ended the hold.
-    Resumed { actor: String, reason: String },
+    Resumed {
+        actor: String,
+        reason: String,
+    },
     /// A signal was refused, for example because a held execution's queue is full.
     Refused {
         /// The signal's type.
@@ -266,25 +275,15 @@ pub struct By {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Cause {
     /// A transition taken by a signal.
-    Signal {
-        place: String,
-    },
+    Signal { place: String },
     /// An automatic transition whose condition became true.
-    Condition {
-        place: String,
-    },
+    Condition { place: String },
     /// A timed transition, such as `absent`, `after` or `at`.
-    Timer {
-        place: String,
-    },
+    Timer { place: String },
     /// A stage or journey deadline.
-    Deadline {
-        place: String,
-    },
+    Deadline { place: String },
     /// A split sent the customer to their group's stage.
-    Split {
-        place: String,
-    },
+    Split { place: String },
     /// A manual move.
     Override(By),
 }
