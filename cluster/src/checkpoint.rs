@@ -1,4 +1,5 @@
-//! Checkpoints: generations of packed chunks, with the manifest written last.
+//! Stores a group's state as a checkpoint: a full copy (the base) followed by deltas. Each of these is a numbered
+//! generation of compressed chunks. The manifest lists the generations, and is written last.
 //!
 //! [`CheckpointStore`] is sled in production and a simulated disk in simulations. Chunks are opaque here, and the
 //! caller decides when a checkpoint is due.
@@ -19,12 +20,13 @@ use crate::machine::Cut;
 const BATCH_CHUNKS: usize = 16;
 /// Old chunks are removed this many at a time.
 const DELETE_CHUNKS: u32 = 100;
-/// Reaching this many generations forces a new base, however small the deltas are.
+/// A checkpoint with this many generations (its base plus its deltas) is replaced by a full one, however small the deltas
+/// are.
 const MAX_GENERATIONS: usize = 64;
 /// The header holds a CRC-32C of the rest (4 bytes), a compression flag (1) and the uncompressed length (4).
 const CHUNK_HEADER: usize = 9;
 const PACKED: u8 = 1;
-/// A chunk is 4 to 16 KiB; a larger length can only be damage.
+/// Chunks are normally 4 to 16 KiB, so a stored length above this limit indicates corruption.
 const MAX_CHUNK: usize = 64 << 20;
 
 // A failed checkpoint's chunks remain until a later checkpoint succeeds, even if the disk is nearly full.
@@ -188,7 +190,8 @@ fn fault(what: String) -> StoreFault {
     }
 }
 
-/// Whether the next checkpoint should be a base, because the deltas are too many or exceed half the size of their base.
+/// Whether the next checkpoint should be a full one (a base) instead of a delta. It should if there are too many deltas, or
+/// if together they exceed half the size of the current base.
 pub(crate) fn wants_base(last: Option<&Manifest>) -> bool {
     let Some((base, deltas)) = last.and_then(|m| m.generations.split_first()) else {
         return true;
@@ -197,7 +200,8 @@ pub(crate) fn wants_base(last: Option<&Manifest>) -> bool {
         || deltas.iter().map(|d| d.stored_bytes).sum::<u64>() > base.stored_bytes / 2
 }
 
-/// Writes a cut as the next generation (history, chunks, flush, manifest, flush) and returns the new manifest.
+/// Writes the state captured in `cut` as a new generation, and returns the new manifest. The history is made durable first,
+/// then the chunks and finally the manifest, so a crash never leaves a manifest that refers to missing data.
 ///
 /// The generation is a delta on top of `last`, or a base if `last` is `None`.
 pub(crate) fn write(

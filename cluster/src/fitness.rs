@@ -1,10 +1,11 @@
 //! Decides whether this node is able to serve as an owner, from the probes that nodes exchange and the state of its disk.
 //!
-//! Raft only needs the leader to call its followers, while requests travel the other way. A probe and its response both
-//! carry their sender's report, so two nodes know each other's state as long as either can call the other.
+//! Raft only needs the leader to reach its followers, but an owner must also be reachable by the nodes that forward
+//! requests to it. A probe and its response both carry their sender's health report, so two nodes know each other's state
+//! as long as either can call the other.
 //!
-//! Evidence is counted in probes and rounds instead of time. An overloaded or paused machine is slow in both directions,
-//! and so collects none.
+//! Link faults are detected by counting probes instead of measuring time. An overloaded or paused machine is slow in both
+//! directions, so it is not mistaken for one with a one-way link.
 
 pub(crate) mod disk;
 pub(crate) mod pace;
@@ -20,9 +21,9 @@ use std::time::Duration;
 pub(crate) const ROUND: Duration = Duration::from_millis(500);
 /// A node reports that it cannot call a peer after this many failed probes in a row.
 const FAILURES: u32 = 2;
-/// A link is one-way once this many probes in a row have passed in the other direction.
+/// A failing link counts as one-way once this many consecutive probes have succeeded in the opposite direction.
 const CONFIRMATIONS: u32 = 4;
-/// A report is dropped after this many rounds.
+/// A peer's health report expires after this many probe rounds.
 const REPORT_ROUNDS: u32 = 5;
 /// A node that has recovered is offered no ownership for this many rounds. Each relapse doubles the number.
 const PROBATION_ROUNDS: u32 = 4;
@@ -34,13 +35,14 @@ const FORGET_ROUNDS: u32 = 120;
 /// A node's ability to serve as an owner.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Fitness {
-    /// Links that work in only one direction, or only through a third node, separate it from a majority.
+    /// The node cannot talk directly to a majority, because some links work in only one direction or only through a third
+    /// node.
     pub cut_off: bool,
-    /// A write to its disk has been running for seconds.
+    /// A write to the node's disk has been blocked for several seconds.
     pub disk_stalled: bool,
-    /// Its disk or processor is much slower than those of most of its peers.
+    /// The node's disk or processor is much slower than those of most of its peers.
     pub lagging: bool,
-    /// It has only just recovered. It stands for election, but should not be handed any groups yet.
+    /// The node has only just recovered. It may stand for election, but no groups should be transferred to it yet.
     pub on_probation: bool,
 }
 
@@ -64,9 +66,9 @@ struct Peer {
     is_being_probed: bool,
     /// Failed probes since the last successful one.
     failures: u32,
-    /// Its probes that have arrived while this node could not call it directly.
+    /// The number of probes received from the peer while this node could not call it directly.
     only_inbound: u32,
-    /// Its responses in a row that said that it cannot call this node directly.
+    /// The number of consecutive responses in which the peer reported that it cannot call this node directly.
     only_outbound: u32,
 }
 
@@ -114,7 +116,7 @@ impl Assessment {
         self.delay_of(node).unwrap_or_default().max(self.pace.delay)
     }
 
-    /// Whether a peer runs a release that stands for election without a roll call.
+    /// Whether any peer runs 0.3.0 or earlier. Those releases start an election without a pre-vote.
     pub fn has_older_peer(&self) -> bool {
         let mut reports = self.peers.values().filter_map(|peer| peer.report.as_ref());
         reports.any(|report| !report.answers_roll_calls)
@@ -161,7 +163,8 @@ impl Assessment {
         };
     }
 
-    /// Whether broken links to running peers cost this node its majority, in either direction.
+    /// Whether one-way links leave this node unable to call a majority, or to be called by one. A link counts as one-way
+    /// after `confirmations` probes have shown it to be.
     fn is_cut_off(&self, confirmations: u32) -> bool {
         let lacks_majority = |evidence: fn(&Peer) -> u32| {
             let running = self.peers.values().filter(|peer| peer.report.is_some());
@@ -212,7 +215,7 @@ impl Assessment {
         (peer.report, peer.age) = (Some(report), 0);
     }
 
-    /// This node's report.
+    /// The health report that this node sends in its probes and probe responses.
     pub fn report(&self) -> Probe {
         let peers_where = |is: fn(&Peer) -> bool| -> Vec<NodeId> {
             let found = self.peers.iter().filter(|(_, peer)| is(peer));
@@ -270,8 +273,9 @@ impl Assessment {
             && is_majority(followers.count(), voters.len())
     }
 
-    /// Whether this node should leave a group to another voter. The first sign of a cut is enough, so that a node that
-    /// starts at an address which its peers cannot resolve yet does not win anything first.
+    /// Whether this node should stay out of a group's elections, because it is cut off or its disk has stalled, and another
+    /// voter could lead. One probe that shows it to be cut off is enough. Otherwise a node whose address its peers cannot
+    /// resolve yet could win an election just after it starts.
     pub fn yields(&self, group: GroupId, voters: &BTreeSet<NodeId>) -> bool {
         (self.fitness.disk_stalled || self.is_cut_off(1))
             && voters

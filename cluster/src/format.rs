@@ -1,7 +1,7 @@
 //! The on-disk format: one format byte followed by protobuf.
 //!
-//! It covers log entries, votes, marks and checkpoint manifests. Extend it but never edit it: field and kind numbers
-//! are permanent.
+//! It is used for log entries, votes, log positions and checkpoint manifests. Field and kind numbers are permanent, so add
+//! new ones instead of changing them.
 
 use crate::id::Position;
 use crate::machine::EntryKind;
@@ -238,7 +238,7 @@ pub(crate) fn cover(group: u64, at: Option<LogId>, stored: &StoredMembership) ->
 
 /// Reads the Raft metadata of a cover or manifest.
 pub(crate) trait Covering {
-    /// The position covered; `None` before the first entry.
+    /// The last log entry that the checkpoint includes, if any.
     fn log_id(&self) -> Option<LogId>;
     /// The membership at that position.
     fn stored_membership(&self) -> StoredMembership;
@@ -268,7 +268,8 @@ impl Covering for Manifest {
     }
 }
 
-/// Encodes a cover for the state machine, which stores it with its history as opaque bytes.
+/// Encodes a checkpoint's log position and membership for the state machine, which stores them with its history as opaque
+/// bytes.
 pub fn encode_cover(cover: &Cover) -> Vec<u8> {
     encode(cover)
 }

@@ -134,7 +134,7 @@ pub(crate) struct GroupInner {
     transferring: watch::Sender<Option<NodeId>>,
     /// The number of proposals in flight.
     proposing: watch::Sender<usize>,
-    /// The number of guards that prevent this replica from standing for election.
+    /// The number of live `HeldBack` guards. This replica does not stand for election while any exist.
     held_back: AtomicUsize,
     /// Whether this replica may stand for election.
     campaigns: Mutex<bool>,
@@ -254,8 +254,8 @@ impl Group {
             && applied >= self.inner.missed.load(Ordering::Acquire)
     }
 
-    /// Whether this replica stands for election when nobody leads. It does not while its history has gaps, while it receives
-    /// a snapshot, while it yields to a fitter voter, or while it listens for a leader after a restart.
+    /// Whether this replica may stand for election when there is no leader. It may not while its history has gaps, while it
+    /// receives a snapshot, while it defers to a healthier voter, or while it waits to hear from a leader after a restart.
     pub fn campaigns(&self) -> bool {
         *self.inner.campaigns.lock()
     }
@@ -292,8 +292,8 @@ impl Group {
                 limit,
             });
         }
-        // From here on, every outcome but `applied` is unknown: even "forward to leader" is returned for entries that
-        // another leader may still commit.
+        // From here on, any error leaves the outcome unknown. Even openraft's "forward to leader" can be returned for an
+        // entry that another leader later commits.
         let unknown = |why: String| ProposeError::Unknown { why };
         match tokio::time::timeout_at(deadline, inner.raft.client_write(Proposal { kind, body }))
             .await
@@ -517,7 +517,7 @@ impl GroupInner {
                         leader: forward.leader_id,
                     });
                 }
-                // A read may wait for more than one round of heartbeats.
+                // No majority answered this round of heartbeats. Retry, since the next round may succeed.
                 Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => {
                     tokio::time::sleep(CONFIRM_RETRY).await;
                     self.must_own()?;

@@ -198,7 +198,7 @@ struct GroupLock {
 }
 
 impl GroupLock {
-    /// `None` while another caller has it.
+    /// Acquires the lock for group `id`, or returns `None` if it is already held.
     fn of(shared: &Arc<HostShared>, id: GroupId) -> Option<GroupLock> {
         shared.opening.lock().insert(id).then(|| GroupLock {
             shared: shared.clone(),
@@ -424,7 +424,7 @@ impl HostShared {
     fn look(&self) {
         let groups: Vec<Group> = self.groups.lock().values().cloned().collect();
         let mut sum = 0;
-        // Checkpoints that are due by time are spread over their interval. All at once, they would delay signals for seconds.
+        // Stagger periodic checkpoints across their interval. Running them all at once would delay signals for seconds.
         let looks = self.cfg.checkpoint_every.as_millis() / upkeep::LOOK_EVERY.as_millis();
         let mut turns = (groups.len() as u128).div_ceil(looks.max(1));
         let mut largest: Option<(u64, &Group)> = None;

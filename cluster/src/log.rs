@@ -27,7 +27,8 @@ pub enum MetaKey {
     End = b'e',
     /// Set while the group is being deleted, to prevent it from being opened.
     Forgetting = b'f',
-    /// A deleted replica's tombstone. It survives [`Op::Clean`], and [`LogStore::groups`] ignores it.
+    /// A deleted replica's last vote and log position (its tombstone). It survives [`Op::Clean`], and [`LogStore::groups`]
+    /// ignores it.
     Left = b'l',
 }
 
@@ -55,7 +56,7 @@ pub enum Op {
         group: GroupId,
         before: u64,
     },
-    /// Drops all entries and marks of the group but [`MetaKey::Left`].
+    /// Deletes all of the group's entries and metadata, except [`MetaKey::Left`].
     Clean {
         group: GroupId,
     },
@@ -128,7 +129,7 @@ pub trait LogStore: Send + Sync + 'static {
     /// As for `write`.
     fn purge_expired(&self) -> Result<Vec<GroupId>, StoreError>;
 
-    /// Rewrites the files so that they hold no entry that has been dropped. Must not run beside `purge_expired`.
+    /// Rewrites the files so that deleted entries no longer remain on disk. Must not run concurrently with `purge_expired`.
     ///
     /// # Errors
     /// As for `write`.

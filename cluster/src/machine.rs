@@ -11,7 +11,7 @@ use bytes::Bytes;
 pub enum EntryKind {
     /// Decisions about customers. Applied by the state machine.
     Decisions = 1,
-    /// Makes a leader the owner once it is applied. Handled by this crate.
+    /// Appended by each new leader, which becomes the owner once it has applied this entry. Handled by this crate.
     Barrier = 2,
     /// Sets the catalog position for the shard's later decisions. Applied by the state machine.
     CatalogAt = 3,
@@ -58,12 +58,13 @@ pub trait Machine: Send + Sync + 'static {
     /// Unless `full` is set, the cut holds only the changes since the last successful one (see [`Cut::done`]).
     fn cut(&self, at: Position, full: bool) -> Box<dyn Cut>;
 
-    /// Whether the next cut must be full, because earlier ones hold data that must not be kept or sent to other nodes.
+    /// Whether the next checkpoint must be a full one, because earlier ones hold data that must not be kept or sent to
+    /// other nodes.
     fn needs_full_cut(&self) -> bool {
         false
     }
 
-    /// How many checkpoint intervals pass between timed checkpoints. The limit on the log's size applies regardless.
+    /// A multiplier for the host's `checkpoint_every` interval. Checkpoints triggered by the log's size are unaffected.
     fn checkpoint_intervals(&self) -> u32 {
         1
     }
@@ -96,7 +97,8 @@ pub trait Machine: Send + Sync + 'static {
         None
     }
 
-    /// Whether history is as complete as the state. While it is not, this replica votes but does not stand for election.
+    /// Whether the local history covers every applied entry. While it has gaps, this replica votes but does not stand for
+    /// election.
     fn history_is_whole(&self) -> bool {
         true
     }

@@ -40,7 +40,8 @@ pub(crate) struct Network {
     pub contact: SharedContact,
 }
 
-/// The actual timeout of an append, which spans openraft's retries every second.
+/// How long to wait for an append's response in total. openraft retries every second, but its retries wait for the original
+/// request.
 const APPENDED_WITHIN: Duration = Duration::from_secs(5);
 
 /// The connection to one member of a group.
@@ -252,7 +253,8 @@ impl RaftNetwork<TypeConfig> for Peer {
                 let (mut contact, vote) = (self.network.contact.lock(), response.vote);
                 let is_rival = !vote.committed && vote.leader_id.node_id == self.target;
                 if response.vote_granted {
-                    // The voter's silence starts once its vote is on disk.
+                    // The voter restarts its election timer after saving its vote, so record the time of the response
+                    // instead of the request.
                     contact.confirm(self.target, Instant::now());
                 } else if is_rival && response.last_log_id < rpc.last_log_id {
                     contact.weaker_rival = Some(vote);

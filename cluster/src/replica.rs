@@ -66,7 +66,7 @@ struct ReplicaState {
     manifest: Option<Manifest>,
     /// The last checkpoint that was reported to openraft.
     reported: Option<LogId>,
-    /// The next checkpoint must be a base rather than a delta.
+    /// The next checkpoint must be a full one rather than a delta.
     full_next: bool,
     replay_bytes: u64,
     last_try: Instant,
@@ -336,8 +336,8 @@ impl Replica {
     }
 
     fn begin_received_now(&self) -> Result<IncomingCheckpoint, CheckpointError> {
-        // Delete the chunks of interrupted snapshots, since a joining replica writes no checkpoint that would. Skip this
-        // during a checkpoint, whose chunks are not in a manifest yet.
+        // Delete the chunks left by interrupted snapshots. The next checkpoint normally does this, but a joining replica
+        // writes none. Skip it during a checkpoint, whose chunks are not in a manifest yet.
         if let Ok(_one) = self.one_checkpoint.try_lock()
             && let Ok(named) = checkpoint::manifest(&*self.store, self.group)
         {

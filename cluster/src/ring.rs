@@ -10,7 +10,7 @@ use crate::runtime::mix;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-/// Points that a node has on the ring, by default.
+/// The default number of points (virtual nodes) that each node has on the hash ring.
 pub const VIRTUAL_NODES: u32 = 128;
 /// How far a node's load may be from the average, in percent.
 const TOLERANCE_PERCENT: usize = 25;
@@ -19,7 +19,7 @@ const TOLERANCE_PERCENT: usize = 25;
 ///
 /// `shards` is a power of two, 1 to 32,768. (Any other number gives slices of almost equal size; 0 counts as 1.)
 pub fn shard_of(hash: u64, shards: u16) -> ShardId {
-    // The high half of the product is the quotient by the size of a slice; for a power of two, the high bits.
+    // Computes `hash * shards / 2^64`, which is the hash's high bits when `shards` is a power of two.
     ShardId(((u128::from(hash) * u128::from(shards.max(1))) >> 64) as u16)
 }
 
@@ -30,7 +30,8 @@ pub(crate) fn tolerated(total: usize, nodes: usize) -> RangeInclusive<usize> {
     least..=(total * (100 + TOLERANCE_PERCENT)).div_ceil(divisor)
 }
 
-/// The placement rule: the first candidate in ring order that has room. If none has, the first of the least loaded.
+/// Picks the first candidate that has room, or else the least loaded one. `candidates` are in ring order, which breaks
+/// ties.
 pub(crate) fn first_fit(
     candidates: &[NodeId],
     has_room: impl Fn(NodeId) -> bool,
@@ -112,8 +113,8 @@ impl Ring {
     /// Places every shard from scratch, and returns its voters with the preferred owner first. Fewer nodes than
     /// `replicas` give fewer voters.
     ///
-    /// The load bound is a quarter above the average. With no layout to start from, this slack is what keeps the
-    /// proposals for similar sets of nodes similar.
+    /// A node may take up to 25% more than the average load. This slack lets most shards use their first choices on the
+    /// ring, so adding or removing a node changes little of the result.
     pub fn propose(&self, shards: u16, replicas: usize) -> Vec<Vec<NodeId>> {
         let nodes = self.zones.len();
         let replicas = replicas.min(nodes);

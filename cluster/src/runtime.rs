@@ -34,8 +34,9 @@ pub fn tick_from(start: Instant) {
     START.with(|own| own.set(Some(start)));
 }
 
-/// Rounds `deadline` to the nearest grid point so that a node's groups wake together, since waking costs more than a tick's
-/// work. Rounding up would cause drift, because each tick is scheduled from the previous one.
+/// Rounds `deadline` to the nearest multiple of [`GRID`] so that a node's groups share one timer wake-up, since waking
+/// costs more than the work of a tick. Always rounding up would cause drift, because each tick is scheduled from the
+/// previous one.
 pub(crate) fn together(deadline: Instant) -> Instant {
     static PROCESS: OnceLock<Instant> = OnceLock::new();
     let start = START.with(Cell::get);
@@ -45,7 +46,8 @@ pub(crate) fn together(deadline: Instant) -> Instant {
     start + Duration::from_micros((after + grid / 2) / grid * grid)
 }
 
-/// The time that a call gets when openraft allows it `timeout`.
+/// Lengthens openraft's timeouts for appends and votes, which are recognised by their duration. Other timeouts are
+/// unchanged.
 ///
 /// openraft 0.9 gives an append one heartbeat interval and a vote one election timeout, and has no separate settings. Both wait
 /// for the other node's disk, so with slow syncs no read would be confirmed and no election won. In 0.9.25, these are its only
@@ -177,7 +179,7 @@ mod tests {
         let start = Instant::now();
         tick_from(start);
         let after = |ms| start + Duration::from_millis(ms);
-        // 150 ms from a moment on the grid, and from one a little after it
+        // Deadlines at, just after and shortly before 150 ms all round to 150 ms.
         assert_eq!(together(after(150)), after(150));
         assert_eq!(
             together(after(150) + Duration::from_micros(900)),

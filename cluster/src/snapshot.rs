@@ -11,7 +11,7 @@ pub(crate) use send::send;
 
 use crate::env::Executor;
 
-/// A part has about this many bytes.
+/// The approximate size of each message in a snapshot stream.
 const PART_BYTES: usize = 256 << 10;
 
 /// Settings for sending snapshots.

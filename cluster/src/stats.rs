@@ -95,7 +95,7 @@ pub struct GroupFigures {
     pub checkpoints: u64,
     /// Why the last checkpoint failed, if it did.
     pub checkpoint_failed: Option<String>,
-    /// Bytes of entries applied since the last cut: what a restart would replay.
+    /// Bytes of entries applied since the last checkpoint started, which a restart would have to replay.
     pub replay_bytes: u64,
     /// Bytes of history buffered until the next checkpoint.
     pub waiting_bytes: u64,

@@ -173,7 +173,7 @@ async fn a_truncation_holds_over_a_restart_and_ends_with_the_next_append() {
         writer.close().await;
     }
     {
-        // The truncated entries are still in the store, but the end mark hides them.
+        // The truncated entries are still in the store, but `MetaKey::End` hides them.
         let (_guard, writer, mut log, _sm) = parts(&dir, 0);
         assert_eq!(
             log.last().map(Position::from),
@@ -288,7 +288,7 @@ async fn what_a_truncation_replaced_is_never_read_again() {
         LogWriter::start(log, &executor, Arc::default(), watch::Sender::new(None)).expect("starts");
     let mut log = GroupLog::open(GroupId(1), writer, 0).expect("a group's log");
     let (mut same, mut reader) = (log.clone(), log.clone());
-    // Still being written when the truncation begins.
+    // Start the truncation while the append is still being written.
     let (appended, cut) = tokio::join!(
         log.blocking_append((0..10).map(|n| entry(1, n, "old"))),
         same.truncate(at(1, 7).into())

@@ -25,7 +25,7 @@ pub struct SnapshotHandle {
     pub(crate) store: Arc<dyn CheckpointStore>,
     /// The state machine whose history is sent with the checkpoint.
     pub(crate) machine: Option<Arc<dyn Machine>>,
-    /// Keeps its generations from being removed.
+    /// Prevents the checkpoint's chunks from being deleted while this handle exists.
     pub(crate) _pin: Option<Arc<Pin>>,
     /// Whether the chunks are already in the store of the replica that will install them.
     pub(crate) own: bool,

@@ -100,7 +100,7 @@ fn check_membership(membership: &Membership) -> Result<(), String> {
     Ok(())
 }
 
-/// Validates a snapshot's cover and returns its log position.
+/// Validates a snapshot's group, log position and membership, and returns the position.
 pub(crate) fn cover(group: u64, cover: Option<&Cover>) -> Result<LogId, String> {
     let cover = cover.ok_or("the snapshot's log position is missing")?;
     if cover.group != group {

@@ -116,7 +116,8 @@ fn the_hard_limit_blocks_applying_until_a_checkpoint_completes() {
         until("applying is held back", || group.figures().held_back).await;
         let applied = ledger.len();
         assert!(applied < 400, "all {applied} lines were applied");
-        // The bound is 40,000 bytes beyond the cut, which came at about 20,000; an entry is about 540.
+        // The checkpoint started at about 20,000 bytes, and applying stops 40,000 bytes later. Each entry is about 540
+        // bytes.
         assert!(
             applied * 540 < 100_000,
             "{applied} lines were applied beyond the bound"

@@ -35,7 +35,7 @@ fn line(n: usize) -> String {
     format!("{n:04}{}", "x".repeat(1000))
 }
 
-/// The log's files with their good bytes, oldest first.
+/// The log's files, oldest first, each with the length of its valid records.
 fn files(dir: &Path) -> Vec<(PathBuf, u64)> {
     let report = repair::inspect(dir).expect("inspects");
     report
@@ -102,7 +102,7 @@ fn a_log_cut_short_anywhere_in_its_last_record_opens_without_it() {
         file.set_len(bytes - cut).expect("cuts");
         drop(file);
         let (count, report) = reopen(dir.path()).expect("opens");
-        // The last record may be a commit mark, whose loss loses nothing.
+        // The last record may hold only a commit position, in which case no entry is lost.
         assert!(
             (9..=10).contains(&count),
             "{count} lines after cutting {cut} bytes"
@@ -262,7 +262,7 @@ fn corrupt_checkpoints_are_rebuilt_from_history() {
         );
         owned(&group).await;
         assert_eq!(ledger.len(), 305);
-        // A new base is written at once; wait for it, then restart from it.
+        // A rebuild triggers a full checkpoint. Wait for it, then restart from it.
         let at = checkpoint(&group).await;
         assert_eq!(host.stats().groups[0].checkpoint_index, Some(at.index));
         host.close().await;

@@ -26,7 +26,7 @@ fn a_group_is_closed_and_opened_again_while_another_goes_on() {
         }
         let covered = checkpoint(&group).await;
         say(&group, "after it").await;
-        // A clone that is still held does no harm.
+        // Closing succeeds even though the test still holds a handle to the group.
         host.close_group(SHARD).await.expect("closed");
         assert!(matches!(&*group.role().borrow(), Role::Closed { .. }));
         assert!(host.group(SHARD).is_none());
@@ -39,7 +39,7 @@ fn a_group_is_closed_and_opened_again_while_another_goes_on() {
         assert_eq!(again.lines(), ledger.lines());
         owned(&opened).await;
         assert_eq!(say(&opened, "after it").await, 2);
-        // A checkpoint from before the reopening does not interfere.
+        // Requesting a checkpoint through the old handle still works after the group is reopened.
         assert!(group.checkpoint_now().await.expect("done").is_ok());
         assert_eq!(say(&other, "meanwhile").await, 2);
         host.close().await;

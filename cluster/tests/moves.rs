@@ -267,7 +267,7 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
             world.start(id, Part::Voter(vec![4, 1, 2])).await;
         }
         world.say("first").await;
-        // A leader that is cut off would keep its term.
+        // Node 4 is about to be partitioned and must be a follower, because a partitioned leader would stay in its term.
         if world.owner().await == 4 {
             let moved = world.node(4).group.transfer_to(1, soon()).await;
             moved.expect("transferred");
@@ -286,7 +286,8 @@ fn a_new_voter_wins_against_one_that_has_never_heard_of_it() {
         drop(group);
         world.kill(1).await;
         world.kill(2).await;
-        // Node 4 does not stand without a majority, so a candidate that then disappears puts it several terms ahead.
+        // Node 4 starts no election without a majority, so raise its term by sending it a vote request from a fake
+        // candidate.
         let candidate = PeerTransport::bind(peer_config(2)).await.expect("bound");
         candidate.set_address(4, Some(world.node(4).transport.local_addr().to_string()));
         let (term, deadline) = (world.node(3).group.term() + 3, soon());
@@ -371,7 +372,7 @@ fn what_is_kept_for_slow_followers_lets_the_log_shrink_to_its_limit() {
     world(async |world| {
         *world = World::with(small).await;
         for round in 0..10 {
-            // 200 KiB each
+            // Each round writes about 200 KiB.
             say_many(world, &format!("{round} {}", "x".repeat(2_000)), 100).await;
         }
         world.agree().await;
@@ -439,7 +440,7 @@ fn a_node_that_moves_is_found_again() {
         world.say("before").await;
         let owner = world.owner().await;
         let other = owner % 3 + 1;
-        // Its address is forgotten, then known again.
+        // Remove the follower's address from the owner, and then restore it.
         let address = world.node(owner).transport.addresses()[&other].clone();
         world.node(owner).transport.set_address(other, None);
         world.say("without it").await;

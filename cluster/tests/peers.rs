@@ -340,7 +340,7 @@ fn a_replica_whose_history_has_gaps_votes_and_does_not_lead() {
         // The history's completeness is checked once a second.
         until("it is known", || !node.group.campaigns()).await;
         world.kill(owner).await;
-        // With one of three gone, the heir needs the vote of the other.
+        // With the owner gone, `heir` can win only if the replica with incomplete history votes for it.
         assert_eq!(world.owner().await, heir);
         world.say("after").await;
         let node = world.node(gaps);
@@ -407,7 +407,7 @@ fn leadership_transfers_among_five_voters() {
     });
 }
 
-/// As in a catalog whose nodes have come and gone.
+/// Voters can end up with the same election rank in the catalog's group, after nodes have been added and removed.
 #[test]
 #[ignore = "slow"]
 fn leadership_transfers_among_five_voters_that_share_the_last_rank() {
@@ -431,7 +431,7 @@ async fn given_three_times(world: &mut World) {
     world.say("before").await;
     for round in 0..3 {
         let target = owner % 5 + 1;
-        // The others wait for a lease, and on a slow machine one of them may wait too long.
+        // A transfer pauses heartbeats, so on a slow machine another voter may time out and win instead. Retry if so.
         while owner != target {
             let group = &world.node(owner).group;
             match group.transfer_to(target, soon()).await {

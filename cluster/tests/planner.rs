@@ -246,13 +246,13 @@ fn zones_keep_replicas_apart_and_cost_evenness_only_where_they_must() {
         "{held:?}"
     );
     assert!(is_even(&owned), "{owned:?}");
-    // With a fourth zone there is a choice again.
+    // With a fourth zone, node 1 no longer has to hold every shard.
     all.extend([8, 9, 10].map(|id| node(id, "d", Standing::Active)));
     let next = planned(&made.target, &all);
     check(&made.target, &all, &next, false).expect("holds");
     let [held, _] = loads(&next.target, &all);
     assert!(held[&1] < 32, "{held:?}");
-    // Two zones: one replica at least in each.
+    // With two zones, every shard has at least one replica in each.
     let two: Vec<PlanNode> = all
         .iter()
         .filter(|n| n.zone == "a" || n.zone == "b")
@@ -363,7 +363,7 @@ fn the_replica_count_is_limited_by_the_node_count() {
             .iter()
             .all(|m| m.add.is_empty() && m.remove == [1])
     );
-    // One replica of each: the owner stays where it can.
+    // When shards shrink to one replica, each keeps its current owner.
     let wishes = PlacementPolicy { replicas: 1 };
     let one = plan(&made.target, &all[1..], wishes)
         .expect("a plan")

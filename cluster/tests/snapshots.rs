@@ -95,7 +95,7 @@ fn snapshots_do_not_leak_connections() {
         for _ in 0..20 {
             let (mut refused, answer) = begun(&giver).await;
             if matches!(answer, SnapshotAnswer::Wanted(_)) {
-                // History has to end before chunks may come.
+                // Provoke a rejection by ending the snapshot without first ending its history.
                 let end = SnapshotPart::End(proto::SnapshotEnd::default());
                 drop(refused.parts.send(end).await);
                 let last = refused.answers.recv().await.expect("an answer");

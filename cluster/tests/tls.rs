@@ -213,7 +213,7 @@ async fn both_sides_report_a_tls_mismatch() {
     until("it is counted", || with.transport.figures().strangers > 0).await;
     with.transport.set_address(2, Some(without.address()));
     with.cannot_reach("the other side does not use TLS").await;
-    // For other services too.
+    // Calls to the port's other services report the mismatch too.
     let dialer = Dialer::new(&PeerConfig::default()).expect("settings");
     let channel = dialer.channel_to(&with.address()).expect("an address");
     let refused = HealthClient::new(channel)

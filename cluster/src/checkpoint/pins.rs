@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 #[derive(Debug, Default, Clone)]
 pub(crate) struct Pins {
     held: Arc<Mutex<BTreeMap<u64, usize>>>,
-    /// The last number that was reserved.
+    /// The most recently reserved generation number.
     last: Arc<AtomicU64>,
 }
 

@@ -13,7 +13,7 @@ const STALLED_AFTER: Duration = Duration::from_secs(3);
 #[derive(Debug, Default)]
 struct Writes {
     next: u64,
-    /// The number of rounds that have started during each running write.
+    /// The age of each write in progress, counted in probe rounds and keyed by write ID.
     running: BTreeMap<u64, u32>,
     /// The total time and the number of the writes that finished in this round.
     finished: (Duration, u32),

@@ -3,15 +3,16 @@
 use super::is_majority;
 use std::time::Duration;
 
-/// A round is slow if writing and waiting for a processor took this long.
+/// A probe round counts as slow if its mean write time or its scheduling delay reaches this threshold.
 const SLOW: Duration = Duration::from_millis(200);
-/// A node lags if it takes this many times as long as most of its peers.
+/// A slow node counts as lagging if its delay is at least this many times that of most of its peers.
 const LAG_FACTOR: u32 = 5;
-/// A verdict changes once the rounds against it outnumber the others by this many.
+/// Hysteresis: a node's `slow` or `lagging` flag flips only once the rounds that contradict it outnumber those that confirm
+/// it by this many.
 const ROUNDS: u32 = 8;
 
-/// Discards quick rounds between writes of the log. They measure only the sync of an unchanged file, which can be instant on a
-/// throttled volume.
+/// Filters out misleading disk timings. A probe round in which the log was not written times only the fsync of an unchanged
+/// file, which can be instant even on a throttled volume.
 #[derive(Default)]
 pub(crate) struct Sampler {
     log_syncs: u64,
@@ -19,10 +20,11 @@ pub(crate) struct Sampler {
 }
 
 impl Sampler {
-    /// Once the log has been idle for this many rounds, there is no better evidence.
+    /// After this many rounds without a log write, all timings are accepted, because no better ones are available.
     const IDLE_AFTER: u32 = 10;
 
-    /// Returns a round's mean write time if it counts. `log_syncs` is the log's total so far.
+    /// Returns `mean`, a round's mean write time, unless it should be ignored. `log_syncs` is the log's total number of
+    /// fsyncs.
     pub fn sample(&mut self, mean: Option<Duration>, log_syncs: u64) -> Option<Duration> {
         let has_written = std::mem::replace(&mut self.log_syncs, log_syncs) != log_syncs;
         self.idle_rounds = if has_written {
@@ -54,7 +56,7 @@ impl Verdict {
 
 #[derive(Default)]
 pub(super) struct Pace {
-    /// The latest measurement.
+    /// The last measured round's mean write time or scheduling delay, whichever was longer.
     pub delay: Duration,
     pub slow: Verdict,
     pub lagging: Verdict,

@@ -1,7 +1,8 @@
 //! Tracks whether a leader and its followers are still in contact.
 //!
-//! openraft sends and answers nothing while it waits for the disk, so silence proves little. A replica that misses its peers
-//! therefore holds a roll call, which they answer from memory. Commits and linearizable reads never rely on it.
+//! openraft sends and answers nothing while it waits for the disk, so a silent peer may still be alive. A replica that
+//! stops hearing from its peers therefore sends them a roll call: a status request that they answer from memory, bypassing
+//! openraft. Commits and linearizable reads never rely on roll calls.
 
 use super::{GroupInner, Role};
 use crate::fitness::is_majority;
@@ -22,11 +23,13 @@ use tokio::time::Instant;
 
 /// How long a replica has to answer a roll call.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
-/// A majority that responded this recently is still within its lease, and votes for nobody else.
+/// A follower that acknowledged the leader this recently still honours the leader's lease, and will not vote for another
+/// node.
 pub(super) const UNDISPUTED_FOR: Duration = Duration::from_millis(300);
 /// A leader gives up ownership after this long without a majority. Its followers wait longer before they replace it.
 const UNHEARD_FOR: Duration = Duration::from_secs(2);
-/// The same limit when the followers may not wait, because their connections have closed or they run an earlier release.
+/// Replaces [`UNHEARD_FOR`] when the followers might elect a new leader sooner, because their connections have closed or
+/// they run an earlier release.
 const DESERTED_FOR: Duration = Duration::from_secs(1);
 
 /// Shared by a group and its network.
@@ -37,7 +40,8 @@ pub(crate) type SharedContact = Arc<Mutex<Contact>>;
 pub(crate) struct Contact {
     /// For each follower, when this node sent the latest request that confirmed its leadership.
     confirmed: BTreeMap<NodeId, Instant>,
-    /// This leader's last roll call failed without a timeout.
+    /// Whether this leader's last roll call found no majority even though no request timed out, so the followers are not
+    /// merely slow.
     is_deserted: bool,
     /// The vote of a rival candidate with a shorter log.
     pub weaker_rival: Option<Vote>,
@@ -54,22 +58,24 @@ impl Contact {
 /// One replica's response to a roll call.
 pub(super) enum RollCallReply {
     Present(Presence),
-    /// Its connection has closed, or its replica cannot take part.
+    /// The peer is unreachable, or its replica cannot take part in the group at the moment.
     Absent,
-    /// It may be busy, frozen or cut off.
+    /// The request timed out. The peer may be busy, frozen or partitioned.
     Late,
-    /// It runs 0.3.0 or earlier.
+    /// The peer runs 0.3.0 or earlier, which has no roll calls.
     Unsupported,
 }
 
 impl GroupInner {
-    /// This replica's answer to a roll call.
+    /// This replica's status, for answering a peer's roll call. `None` if the replica is closed or is installing a
+    /// snapshot.
     pub(super) fn presence(&self) -> Option<Presence> {
         if self.log.waits() || matches!(*self.role.borrow(), Role::Closed { .. }) {
             return None;
         }
         let (vote, is_elected) = (self.log.latest_vote(), self.is_elected());
-        // It gives up ownership before it lets the followers elect another.
+        // A leader that has lost its majority keeps reporting that it leads until it has given up ownership, so that the
+        // followers do not elect a second owner.
         let owns = matches!(*self.role.borrow(), Role::Owner { .. });
         let leads = is_elected && (owns || !self.has_lost_group());
         Some(Presence {
@@ -94,14 +100,15 @@ impl GroupInner {
             Ok(_) => RollCallReply::Unsupported,
             Err(TransportError::Unreachable { .. }) => RollCallReply::Absent,
             Err(_) => {
-                // A full queue fails at once, but is no more evidence than a timeout.
+                // A full send queue fails immediately, but does not mean that the peer is down. Treat it as a timeout.
                 tokio::time::sleep_until(deadline).await;
                 RollCallReply::Late
             }
         }
     }
 
-    /// Calls the other voters, and returns whether those that agree form a majority with this node.
+    /// Asks the other voters for their status. Returns whether this node and the voters whose replies satisfy `agrees` form
+    /// a majority.
     pub(super) async fn roll_call(
         &self,
         mut agrees: impl FnMut(NodeId, RollCallReply) -> bool,
@@ -127,7 +134,8 @@ impl GroupInner {
         true
     }
 
-    /// Whether this node won the latest election that it knows of. The metrics show a candidate until that is on disk.
+    /// Whether this node won the latest election that it knows of. openraft's metrics still show the winner as a candidate
+    /// until its vote has been saved.
     pub(super) fn is_elected(&self) -> bool {
         let (vote, state) = (self.log.latest_vote(), self.raft.metrics().borrow().state);
         vote.committed
@@ -152,7 +160,7 @@ impl GroupInner {
         Some(now - oldest)
     }
 
-    /// Holds a roll call if this leader's appends have not been answered lately.
+    /// Asks the followers whether they still follow this leader, unless a majority has confirmed it recently.
     pub(super) async fn check_followers(&self) {
         let (leader, sent) = (self.log.latest_vote().leader_id, Instant::now());
         let mut is_any_late = false;

@@ -21,9 +21,10 @@ use tokio::time::Instant;
 pub enum Role {
     /// A follower, learner or candidate, or a leader that has lost contact with the majority.
     Follower { leader: Option<NodeId> },
-    /// A leader whose barrier has not been applied yet. It must not make decisions.
+    /// A new leader that has not yet applied its barrier, the entry that it appends on election. Its state may lack
+    /// acknowledged entries, so it must not make decisions.
     Leading,
-    /// A leader that has applied the barrier of its current leadership.
+    /// A leader that has applied its barrier, and therefore every entry that earlier leaders committed.
     Owner {
         term: u64,
         node: NodeId,
@@ -67,7 +68,7 @@ fn barrier(raft: Raft, epoch: u64, after: Duration) -> BarrierFuture {
 pub(super) async fn watch_role(inner: Arc<GroupInner>) {
     static EPOCHS: AtomicU64 = AtomicU64::new(1);
     let mut metrics = inner.raft.server_metrics();
-    // The leadership that the barrier is for.
+    // The `(term, node)` for which the current barrier entry was proposed.
     let mut leading: Option<(u64, NodeId)> = None;
     let mut epoch = 0;
     let mut waiting: Option<BarrierFuture> = None;

@@ -29,8 +29,9 @@ impl Drop for HeldBack {
 }
 
 impl GroupInner {
-    /// Updates whether this replica may stand for election. With gaps in its history it could not answer queries, and with
-    /// a shorter log than a deleted replica on this node it might lack acknowledged entries. In both cases it only votes.
+    /// Updates whether this replica may stand for election. It may not if its history has gaps, because it could not answer
+    /// queries. Nor may it if the node has rejoined the group and its log is still shorter than when it left, because it
+    /// might lack acknowledged entries. It still votes in both cases.
     pub(super) fn campaign_if_whole(&self) {
         // Hold the lock throughout, so that a stale result cannot overwrite a newer one.
         let mut campaigns = self.campaigns.lock();
@@ -92,7 +93,8 @@ impl Group {
                 self.inner.missed.store(committed, Ordering::Release);
             }
             drop(heard);
-            // openraft's lease starts only when it handles the append.
+            // Restart the election timer again, because openraft renews the leader's lease only when it processes the
+            // append.
             self.inner.hear(vote);
         }
         Ok(wire::append_answer(&answer))

@@ -21,16 +21,19 @@ const TICK: Duration = Duration::from_millis(20);
 const ASK_AGAIN: Duration = Duration::from_millis(100);
 /// How long to wait for an election that has started.
 const ELECTED_WITHIN: Duration = Duration::from_millis(500);
-/// How long a leader stays silent so that the other voters' leases end. In earlier releases, leases grow with the rank: this
-/// outlasts the lowest three, and ends before any of those replicas stands by itself.
+/// How long a leader pauses its heartbeats so that its lease expires on the other voters. In earlier releases, less
+/// preferred voters have longer leases. This pause outlasts those of the first three voters, but ends before any of them
+/// starts its own election.
 const SILENT_FOR: Duration = Duration::from_millis(600);
-/// A transfer waits for up to six writes in a row, each of which may queue behind another.
+/// The number of disk writes that a transfer's timeout allows for: six consecutive ones, each of which may queue behind one
+/// other.
 const WRITES: u32 = 12;
 /// The largest group in which the leader and the target form a majority by themselves.
 const TWO_DECIDE: usize = 3;
 /// A voter within this many entries of the leader counts as nearly caught up.
 const NEAR: u64 = 64;
-/// Nothing is proposed for at most this long, plus the time for any silence and for slow writes.
+/// The longest time for which a transfer rejects proposals, not counting the heartbeat pause and the allowance for slow
+/// writes.
 const CLOSED_WITHIN: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -115,7 +118,7 @@ impl Group {
             .is_some_and(|at| at.index + NEAR >= last)
     }
 
-    /// Waits until a member is near ([`Group::is_near`]), as long as this node leads.
+    /// Waits until `node` has nearly caught up ([`Group::is_near`]), or this node stops leading.
     async fn near(&self, node: NodeId) {
         let mut metrics = self.inner.raft.metrics();
         loop {
@@ -178,7 +181,7 @@ impl Group {
                 return Err(TransferError::Busy { why });
             }
         }
-        // A voter that cannot call this node has to win without its vote.
+        // A target that cannot call this node cannot request its vote, so it needs the other voters' leases to expire.
         let is_one_way = inner.settings.assessment.lock().is_not_called_by(node);
         let silent = members.voters.len() > TWO_DECIDE || is_one_way;
         let _handing_over = HandingOver { inner, silent };
@@ -238,7 +241,7 @@ impl Group {
                     if sent.is_err() {
                         return Err(TransferError::NotOwner { leader: None });
                     }
-                    // The heartbeat may have been deferred as a commit notice.
+                    // Allow for the network layer delaying that heartbeat by `DEFERRED_FOR`; see `commit_notice`.
                     tokio::time::sleep(SILENT_FOR + DEFERRED_FOR).await;
                 }
                 match self.ask_to_lead(node, &vote, last).await {
@@ -258,7 +261,8 @@ impl Group {
                 }
                 if silent {
                     inner.raft.runtime_config().heartbeat(true);
-                    // If the new leader cannot call this node, only the response to a heartbeat brings the news.
+                    // If the new leader cannot call this node, this node learns of the election only from a heartbeat
+                    // response.
                     let deposed = metrics.wait_for(|now| now.state != ServerState::Leader);
                     drop(tokio::time::timeout(ELECTED_WITHIN, deposed).await);
                 }

@@ -1,4 +1,4 @@
-//! Leaves a group to the other voters while this node cannot serve it and one of them can.
+//! Keeps an impaired node from leading a group, as long as another voter is able to lead it.
 
 use super::contact::RollCallReply;
 use super::{Group, Role};
@@ -6,16 +6,18 @@ use crate::id::NodeId;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
-/// After this many rounds without a leader, a replica reports that impaired voters should not rely on it.
+/// After this many probe rounds without a leader, a replica reports that it cannot lead, so that impaired voters stop
+/// deferring to it.
 const LEADERLESS_ROUNDS: u32 = 8;
-/// How long a voter that is asked to lead waits for the others. The leader waits a little longer for its response.
+/// How long the target of a leadership transfer waits to reach a majority. This is a little shorter than the leader's
+/// timeout for the target's response.
 const ROLL_CALL_WITHIN: Duration = Duration::from_millis(400);
 
 #[derive(Default)]
 pub(super) struct Yielding {
     /// This replica does not stand for election.
     pub abstains: AtomicBool,
-    /// This replica owns nothing and sends no heartbeats, because it cannot write.
+    /// This replica has given up ownership and stopped its heartbeats, because its disk has stalled.
     pub resigned: AtomicBool,
     leaderless_rounds: AtomicU32,
 }
@@ -28,7 +30,8 @@ impl Group {
         !assessment.fitness().is_impaired() || assessment.could_lead(node, self.id(), &voters)
     }
 
-    /// Whether an impaired voter can leave the group to this replica. Must be called once per round.
+    /// Whether this replica could take over the group from an impaired voter. Call this exactly once per probe round,
+    /// because it counts the rounds without a leader.
     pub(crate) fn check_ability_to_lead(&self) -> bool {
         let inner = &*self.inner;
         let leaderless = &inner.yielding.leaderless_rounds;
@@ -41,7 +44,8 @@ impl Group {
         rounds < LEADERLESS_ROUNDS && !is_closed && self.campaigns()
     }
 
-    /// Starts or stops yielding.
+    /// Keeps this replica out of elections while the node is cut off or its disk has stalled, provided that another voter
+    /// could lead.
     pub(crate) fn follow_fitness(&self) {
         let (inner, voters) = (&*self.inner, self.members().voters);
         let (abstains, fitness) = {
@@ -51,8 +55,8 @@ impl Group {
         if inner.yielding.abstains.swap(abstains, Ordering::AcqRel) != abstains {
             inner.campaign_if_whole();
         }
-        // A transfer needs the disk, so a stalled leader falls silent instead. This is repeated in every round because the
-        // end of a transfer turns heartbeats back on.
+        // A leadership transfer needs the disk, so a leader with a stalled disk stops its heartbeats instead. This is
+        // repeated in every round because the end of a transfer turns heartbeats back on.
         let resigns = abstains && fitness.disk_stalled;
         if inner.yielding.resigned.swap(resigns, Ordering::AcqRel) || resigns {
             inner.raft.runtime_config().heartbeat(!resigns);

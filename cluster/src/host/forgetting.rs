@@ -31,7 +31,7 @@ impl Host {
     }
 
     /// Closes a group and durably marks it for deletion, so that the caller can delete its own data first. The group cannot
-    /// be opened until [`Host::forget_group`] completes, and the same precondition applies.
+    /// be opened until [`Host::forget_group`] completes. This node's removal from the group must already be committed.
     pub async fn mark_forgotten(&self, id: GroupId) -> Result<(), ForgetError> {
         let opening = self.shared.take_up(id)?;
         opening.close().await?;

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-/// How long a voter waits, per rank, for a preferred voter to initialise a new group.
+/// Before a voter initialises a new group itself, it waits this long for each voter ahead of it in the order of preference.
 const BEGIN_AFTER: Duration = Duration::from_secs(1);
 
 impl Host {
@@ -108,7 +108,7 @@ impl Host {
             let (asked, requests) = (asked.clone(), shared.requests.clone());
             Box::new(move || {
                 if !asked.swap(true, Ordering::AcqRel) {
-                    // Fails only when the host is gone, and then nobody makes checkpoints.
+                    // Sending fails only if the host has been dropped, in which case no checkpoint is needed.
                     drop(requests.send(CheckpointRequest::Due(id)));
                 }
             })
@@ -224,7 +224,7 @@ fn raft_config(group: GroupId) -> Result<openraft::Config, String> {
     let config = openraft::Config {
         cluster_name: group.to_string(),
         heartbeat_interval: election::HEARTBEAT_MS,
-        // With its election timer off, openraft uses the maximum only as the lease.
+        // With its election timer off, openraft uses `election_timeout_max` only as the length of the leader's lease.
         election_timeout_min: election::LEASE_MS - 1,
         election_timeout_max: election::LEASE_MS,
         install_snapshot_timeout: 60_000,

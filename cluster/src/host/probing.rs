@@ -23,18 +23,18 @@ impl Host {
         self.shared.fitness.subscribe()
     }
 
-    /// The reports of this node and of every peer that it is in contact with, in either direction.
+    /// The latest health reports of this node and of every peer that it is in contact with, in either direction.
     pub fn fitness_reports(&self) -> BTreeMap<NodeId, Probe> {
         self.shared.assessment.lock().reports()
     }
 
-    /// The watch on this node's disk. It tracks the log's writes, and callers can add their own.
+    /// The stall detector for this node's disk. It times the log's writes, and callers can register their own writes too.
     pub fn disk(&self) -> &DiskWatch {
         &self.shared.stats.disk
     }
 }
 
-/// Runs rounds until the host is dropped.
+/// Probes the peers and checks the disk every [`ROUND`], until the host is dropped.
 pub(super) async fn run(shared: Weak<HostShared>) {
     let mut sampler = Sampler::default();
     loop {

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 const BUSY_BYTES: u64 = 16 << 10;
 /// The number of idle checks after which a group is checkpointed, which frees its buffered history.
 const CHECKPOINT_AFTER: u32 = 10;
-/// The number of idle checks after which a group rests. By then, its customers have been passivated.
+/// The number of idle checks after which a group frees its caches. By then, the engine has passivated its idle customers.
 const REST_AFTER: u32 = 36;
 
 #[derive(Debug, PartialEq, Eq)]
@@ -51,7 +51,7 @@ pub(super) struct Resting(BTreeMap<GroupId, Activity>);
 impl Resting {
     pub(super) fn look(&mut self, shared: &HostShared) {
         let groups: Vec<Group> = shared.groups.lock().values().cloned().collect();
-        // Limit the groups per check, because each takes a few milliseconds.
+        // Free the memory of at most two groups per check, because each takes a few milliseconds.
         let mut rested = 0;
         for group in &groups {
             match self

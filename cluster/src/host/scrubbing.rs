@@ -5,8 +5,8 @@ use crate::checkpoint;
 use crate::group::Group;
 use crate::id::GroupId;
 
-/// Writes a full checkpoint even if the last one covers everything. That one may be a snapshot, and installing a
-/// snapshot leaves the machine's own copy in history as it was.
+/// Writes a full checkpoint even if the last one is up to date. The last one may have come from a snapshot, and installing
+/// a snapshot does not replace the older copy of the state that the machine keeps with its history.
 async fn checkpoint_afresh(group: &Group) -> Result<(), String> {
     let before = {
         let _held = group.hold_checkpoint().await;
@@ -22,8 +22,8 @@ async fn checkpoint_afresh(group: &Group) -> Result<(), String> {
 }
 
 impl Host {
-    /// Checkpoints every group and releases its log up to what it has applied now. A follower that is further behind
-    /// gets a snapshot.
+    /// Checkpoints every group and purges its log up to the last applied entry. A follower that still needs those entries
+    /// gets a snapshot instead.
     ///
     /// # Errors
     /// A stored group is not open, a checkpoint fails, or a snapshot or backup still uses an older checkpoint.
@@ -68,14 +68,14 @@ impl Host {
     /// Rewrites the files of the log and the checkpoints, so that they hold only what is still in use.
     ///
     /// # Errors
-    /// A file cannot be written. If it is the log's, the host stops.
+    /// A file cannot be written. Failing to write a log file also stops the host.
     pub async fn scrub(&self) -> Result<(), String> {
         let shared = self.shared.clone();
         // Purges are written asynchronously, so drain the writer first.
         let written = shared.writer.write_and_wait([]).await;
         written.map_err(|failure| failure.to_string())?;
         let executor = shared.env.executor.clone();
-        // A task of its own, so that the lock outlives a caller who gives up.
+        // Spawn a task, so that the lock is held until the rewrite ends even if the caller is cancelled.
         let scrubbing = tokio::spawn(async move {
             let _freeing = shared.freeing.lock().await;
             let log = shared.env.log.clone();

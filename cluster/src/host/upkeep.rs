@@ -1,4 +1,5 @@
-//! Schedules a host's periodic maintenance: checkpoints, commit marks for an idle log, and removal of old log files.
+//! Schedules a host's periodic maintenance: writing checkpoints, saving commit positions while the log is idle, and
+//! deleting old log files.
 //!
 //! The groups and the log do the work itself.
 
@@ -14,7 +15,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// Commit marks of a log that has become idle are written after this long.
+/// How often buffered commit positions are saved when there are no appends to write them with.
 const MARKS_EVERY: Duration = Duration::from_millis(250);
 /// How often to check for checkpoints whose interval has elapsed.
 pub(super) const LOOK_EVERY: Duration = Duration::from_secs(1);
@@ -59,7 +60,7 @@ pub(super) async fn make_checkpoints(
     }
 }
 
-/// Periodically writes the commit marks of an idle log and requests timed checkpoints.
+/// Periodically saves buffered commit positions and requests the checkpoints that are due.
 pub(super) async fn look_after(shared: Weak<HostShared>) {
     let mut marks = tokio::time::interval(MARKS_EVERY);
     marks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);

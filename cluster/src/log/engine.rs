@@ -1,6 +1,7 @@
 //! The log store on raft-engine.
 //!
-//! A group's raft-engine region is its number plus one. Region 0 holds data that outlives a group.
+//! raft-engine partitions its log into numbered regions. Group `n` uses region `n + 1`, and region 0 holds data that
+//! outlives a group.
 
 use super::synced_rewrites::SyncedRewrites;
 use super::{LogStore, MetaKey, Op, StoreError, scan};
@@ -150,7 +151,7 @@ fn region(group: GroupId) -> u64 {
 /// The region for tombstones. They need their own, because deleting a group clears its whole region.
 const LASTING: u64 = 0;
 
-/// Region and key of a mark.
+/// The raft-engine region and key under which a group's metadata value is stored.
 fn place(group: GroupId, key: MetaKey) -> (u64, Vec<u8>) {
     let mut name = vec![b's', key as u8];
     if key != MetaKey::Left {
@@ -373,7 +374,8 @@ impl<F: FileSystem + 'static> LogStore for EngineLog<F> {
         let rewrite = || {
             let files = self.engine.purge_manager();
             let last = {
-                // A write that is in the closed file but not indexed yet would be deleted with that file.
+                // Block writes while rotating the file. A write that had reached the old file but not yet raft-engine's
+                // index would be missed by the rewrite, and deleted with that file.
                 let _writing = self.writing.lock();
                 let (_, last) = self.engine.file_span(LogQueue::Append);
                 files.must_rewrite_append_queue(None, Some(1));

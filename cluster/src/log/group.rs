@@ -1,5 +1,5 @@
-//! One group's log, as openraft requires it: entries are readable immediately, become durable later, and are truncated
-//! and purged by marks.
+//! One group's log, as openraft requires it: entries are readable immediately and become durable later. Truncating or
+//! purging records the log's new bounds as metadata, and stored entries outside those bounds are ignored.
 //!
 //! A size-limited cache holds recent entries, and older ones are read from the store.
 
@@ -19,9 +19,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use tokio::sync::watch;
 
-/// The approximate size of a limited read, which fills one message to a follower.
+/// The approximate number of bytes that `limited_get_log_entries` returns, which is enough for one message to a follower.
 const LIMITED_READ_BYTES: usize = 1 << 20;
-/// The interval, in bytes of log, between the marks that let purging keep a given number of bytes.
+/// The log records an entry's index and byte offset about once per this many bytes. Purging uses these samples to convert
+/// the number of bytes to keep into an index.
 const MARK_BYTES: u64 = 64 << 10;
 
 struct Cached {
@@ -30,7 +31,7 @@ struct Cached {
 }
 
 struct GroupLogState {
-    /// The tombstone of this node's previous replica of the group.
+    /// The last vote and log position from before this node left the group, if it has been a member before.
     left: Tombstone,
     vote: Option<Vote>,
     /// A newer vote that is not on disk yet.
@@ -45,7 +46,7 @@ struct GroupLogState {
     recent_bytes: usize,
     /// Whether [`MetaKey::End`] is set, because the store still holds truncated entries.
     end_mark: bool,
-    /// (index, bytes of log up to it since the group was opened), about every [`MARK_BYTES`].
+    /// Samples of `(index, written_bytes)`, taken about every [`MARK_BYTES`], for converting a size into an index.
     marks: VecDeque<(u64, u64)>,
     written_bytes: u64,
 }
@@ -147,7 +148,7 @@ impl GroupLog {
         let mut committed = log_id(MetaKey::Committed)?;
 
         let first = purged.map_or(0, |id| id.index + 1);
-        // Ignore stored entries that precede the purge mark or follow the truncation mark.
+        // The store may still hold entries that were purged or truncated, so ignore those.
         let next = store.bounds(group).map_or(first, |(_, last)| last + 1);
         let next = end.map_or(next, |id| next.min(id.index)).max(first);
         let last = if next > first {
@@ -174,7 +175,8 @@ impl GroupLog {
         } else {
             purged
         };
-        // The commit mark is written lazily, so it can be ahead of the log only after a repair has truncated the log.
+        // The commit position is never saved before its entries, so it can be past the end of the log only after a repair
+        // has truncated the log.
         if committed > last {
             committed = last;
         }
@@ -261,8 +263,9 @@ impl GroupLog {
         state.vote.is_none() && state.last.is_none()
     }
 
-    /// The last entry of this node's previous replica, if this replica has not reached it yet. That entry counted towards
-    /// majorities, so this replica must not help elect a candidate whose log ends before it.
+    /// If this node has left and rejoined the group, returns the last entry that it had before leaving, until the log
+    /// catches up with it. That entry counted towards majorities, so this replica must not help elect a candidate whose log
+    /// ends before it.
     pub(crate) fn behind_left(&self) -> Option<LogId> {
         let state = self.inner.state.lock();
         state.left.last.filter(|left| state.last < Some(*left))
@@ -310,8 +313,8 @@ impl GroupLog {
             .find(|(index, _)| *index <= covered);
         let upto_covered = before.map_or(state.written_bytes, |(_, bytes)| *bytes);
         let limit = upto_covered.saturating_sub(keep_bytes);
-        // Entries before the first mark predate this opening and have an unknown size. They are purged only once newer
-        // entries fill `keep_bytes`.
+        // Entries written before the group was opened have no samples in `marks`, so their size is unknown. They are purged
+        // only once newer entries fill `keep_bytes`.
         let kept_from = state
             .marks
             .iter()

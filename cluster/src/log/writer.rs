@@ -67,7 +67,8 @@ struct Change {
 #[derive(Default)]
 struct Queue {
     changes: VecDeque<Change>,
-    /// Commit marks: written along with the next entries, or when the log has been idle for a moment.
+    /// Each group's unsaved commit position. These are written with the next entries, or once the log has been idle for a
+    /// moment.
     marks: BTreeMap<GroupId, Vec<u8>>,
     /// Write the marks even if no entries are queued.
     write_marks: bool,
@@ -216,17 +217,17 @@ impl LogWriter {
         })
     }
 
-    /// Buffers a group's commit mark, to be written with the next entries.
+    /// Buffers a group's encoded commit position, to be written with the next entries.
     pub(crate) fn note_committed(&self, group: GroupId, mark: Vec<u8>) {
         self.shared.queue.lock().marks.insert(group, mark);
     }
 
-    /// Discards a closed group's buffered commit mark. Writing it after the group's deletion would resurrect the group.
+    /// Discards a closed group's buffered commit position. Writing it after the group's deletion would resurrect the group.
     pub(crate) fn drop_mark(&self, group: GroupId) {
         self.shared.queue.lock().marks.remove(&group);
     }
 
-    /// Writes any buffered commit marks, unless other work is queued.
+    /// Writes any buffered commit positions now, unless a write that will include them is already queued.
     pub(crate) fn write_marks(&self) {
         let mut queue = self.shared.queue.lock();
         if queue.state == WriterState::Open && !queue.marks.is_empty() && !queue.has_work() {
@@ -290,7 +291,8 @@ impl Shared {
             batch.ops.extend(change.ops);
             batch.done.push(change.done);
         }
-        // Marks go with the last batch, because a commit mark must not reach the disk before its entries.
+        // Add the commit positions only once the queue is drained, because they must not reach the disk before their
+        // entries.
         queue.write_marks = false;
         for (group, value) in std::mem::take(&mut queue.marks) {
             batch.ops.push(Op::Put {
@@ -309,7 +311,8 @@ impl Shared {
                 Err(()) => break,
                 Ok(None) => {
                     self.work.wait(&mut queue);
-                    // On a busy machine this thread has just displaced the one that is about to append for other groups.
+                    // On a busy machine, waking this thread may have preempted one that is about to append for other
+                    // groups. Yield, so that those appends share this fsync.
                     parking_lot::MutexGuard::unlocked(&mut queue, std::thread::yield_now);
                 }
                 Ok(Some(batch)) => {

@@ -1,5 +1,5 @@
-//! Evens out the load by repeatedly moving a replica, or an ownership, from the fullest node to one with at least two
-//! fewer. If no such node can take it, a full one does, and passes on one of its own.
+//! Balances the load by repeatedly moving a replica, or a shard's ownership, from the most loaded node to one that holds at
+//! least two fewer. If no direct move is possible, a chain of moves through other nodes is used.
 
 use super::places::{Places, Shard};
 use crate::id::NodeId;
@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// What a step adds to the plan, cheapest first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Cost {
-    /// It only redirects a move that is already planned.
+    /// The step only changes a move that is already planned.
     Free,
     Replica,
     Owner,
@@ -20,14 +20,16 @@ enum Cost {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Step {
     cost: Cost,
-    /// The ring prefers a destination that is early in the shard's order, and a source that is late.
+    /// The destination's and the source's positions in the shard's ring order. An early destination and a late source are
+    /// preferred.
     ranks: (usize, Reverse<usize>),
     shard: usize,
     from: NodeId,
     to: NodeId,
 }
 
-/// Evens out what is moving anyway. Anything else moves only if a node's load is still outside the tolerance.
+/// Balances the load by redirecting moves that are already planned. Adds new moves only if a node's load is still outside
+/// the tolerance.
 pub(super) fn level(places: &mut Places<'_, '_>) {
     even_out(places, Cost::Free);
     let tolerated = tolerated(places.loads.values().sum(), places.loads.len());
@@ -37,10 +39,11 @@ pub(super) fn level(places: &mut Places<'_, '_>) {
 }
 
 fn even_out(places: &mut Places<'_, '_>, limit: Cost) {
-    // Each path reduces the sum of the squared loads, so this ends.
+    // The loop terminates, because each chain of moves reduces the sum of the squared loads.
     let mut stuck = BTreeSet::new();
     loop {
-        // Among equals, a node that is gaining something goes first, because it can give that up for free.
+        // Among equally loaded nodes, pick one that is the destination of a planned move, because redirecting that move
+        // costs nothing.
         let gaining: BTreeSet<&NodeId> = places.shards.iter().flat_map(Shard::added).collect();
         let others = places
             .loads
@@ -51,7 +54,8 @@ fn even_out(places: &mut Places<'_, '_>, limit: Cost) {
         else {
             return;
         };
-        // Moves between emptier nodes cannot open a path for a node that has none.
+        // A node that cannot shed load now is not tried again, since later moves between less loaded nodes cannot change
+        // that.
         if !path(places, from, limit).is_some_and(|steps| take(places, &steps)) {
             stuck.insert(from);
         }
@@ -68,7 +72,7 @@ fn cost(before: &[NodeId], from: NodeId, to: NodeId) -> Cost {
     }
 }
 
-/// The shortest chain of steps from `start` to a node that has at least two fewer, by breadth-first search.
+/// Finds the shortest chain of moves from `start` to a node whose load is lower by at least two, by breadth-first search.
 fn path(places: &Places<'_, '_>, start: NodeId, limit: Cost) -> Option<Vec<Step>> {
     let is_end = |node: &NodeId| places.loads[node] + 2 <= places.loads[&start];
     places.loads.keys().find(|node| is_end(node))?;

@@ -11,7 +11,7 @@ const LOOK_AHEAD: usize = 1024;
 /// The reason for a move, most urgent first.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Need {
-    /// Replicas are missing. Holds the number that exist.
+    /// The shard has too few replicas. The value is its number of live ones.
     Lacks(usize),
     /// A replica must leave its node.
     Leaves,

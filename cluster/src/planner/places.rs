@@ -38,16 +38,16 @@ pub(super) fn assign(
     voters.iter().zip(&owners).map(in_order).collect()
 }
 
-/// A node that is missing comes last.
+/// The index of `node` in `nodes`, or `nodes.len()` if it is absent, so that it sorts last.
 fn position(nodes: &[NodeId], node: NodeId) -> usize {
     nodes.iter().take_while(|other| **other != node).count()
 }
 
 /// The nodes that hold one shard's replicas, or its ownership.
 pub(super) struct Shard<'a> {
-    /// The holders in the current layout, with the preferred owner first.
+    /// The shard's nodes in the current layout, with the preferred owner first.
     pub before: &'a [NodeId],
-    /// The holders in the plan.
+    /// The shard's nodes in the planned layout.
     pub nodes: Vec<NodeId>,
     /// The eligible nodes, in ring order.
     order: Vec<NodeId>,
@@ -72,7 +72,7 @@ impl<'a> Shard<'a> {
         position(&self.order, node)
     }
 
-    /// The holders that the plan adds.
+    /// The nodes that the plan adds to this shard.
     pub fn added(&self) -> impl Iterator<Item = &NodeId> {
         self.nodes.iter().filter(|node| !self.before.contains(node))
     }
@@ -86,7 +86,7 @@ impl<'a> Shard<'a> {
 pub(super) struct Places<'a, 'r> {
     ring: &'r Ring,
     pub shards: Vec<Shard<'a>>,
-    /// The number that each active node holds.
+    /// The number of replicas, or of owned shards, assigned to each active node.
     pub loads: BTreeMap<NodeId, usize>,
     /// The load bound: the average, rounded down.
     pub share: usize,
@@ -124,7 +124,8 @@ impl<'a, 'r> Places<'a, 'r> {
                     ..
                 } = &places.shards[shard];
                 let mut candidates = ring.candidates(order, nodes);
-                // An owner must be a replica, so a shard that loses its owner prefers a node that has few shards to own.
+                // If the shard is losing its owner, the new replica may become the next one, so prefer nodes that own few
+                // shards.
                 if !nodes.contains(&before[0]) {
                     candidates.sort_by_key(|node| owned.get(node));
                 }
@@ -157,7 +158,7 @@ impl<'a, 'r> Places<'a, 'r> {
         })
     }
 
-    /// Applies the ring's rule with this assignment's load bound.
+    /// Picks the first candidate whose load is below `share`, or else the least loaded one.
     pub fn choose(&self, candidates: &[NodeId]) -> Option<NodeId> {
         let load = |node| self.loads[&node];
         first_fit(candidates, |node| load(node) < self.share, load)

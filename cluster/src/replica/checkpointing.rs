@@ -192,7 +192,7 @@ impl Replica {
     }
 }
 
-/// Writes a cut, and reports the outcome through [`Cut::done`].
+/// Writes the state captured in `cut` as a checkpoint, and reports the outcome through [`Cut::done`].
 fn write_cut(
     store: &dyn CheckpointStore,
     pins: &Pins,

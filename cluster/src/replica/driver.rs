@@ -100,7 +100,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let replica = &*self.replica;
         replica.wait_for_room().await;
         let (replies, applied) = {
-            // A cut takes this lock, so it falls between two entries.
+            // Checkpoints capture the state under this lock, so they never see a partly applied entry.
             let mut state = replica.state.lock();
             let mut replies = Vec::new();
             for entry in entries {

@@ -69,7 +69,7 @@ impl PartStream {
                 room = async { tokio::time::sleep_until(due).await; parts.reserve().await } => {
                     let room = match room {
                         Ok(room) => room,
-                        // The reason comes on the other channel, if at all.
+                        // The stream has closed. Check `answers` for the reason.
                         Err(_) => return Err(match tokio::time::timeout_at(latest, answers.recv()).await {
                             Ok(answer) => Self::ended(answer).unwrap_or_else(|| Ended::Broken("the stream has ended".to_owned())),
                             Err(_) => Ended::Broken("the stream has ended".to_owned()),

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// Why a greeting is not accepted.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum GreetingError {
-    /// This is normal for a moment after each start.
+    /// The sender's process has not been admitted under its node ID yet, which is normal just after a node starts.
     #[error("the two processes have not been introduced yet")]
     NotAdmitted,
     #[error("{0}")]
@@ -39,7 +39,7 @@ impl Admission {
         self.admitted.write().insert(node, start);
     }
 
-    /// Whether process `start` may act as `node`. Earlier releases have no process ID and are always admitted.
+    /// Whether the process with ID `start` may act as `node`. Earlier releases have no process ID and are always admitted.
     pub fn admits(&self, node: NodeId, start: u64) -> bool {
         self.own == 0 || start == 0 || self.admitted.read().get(&node) == Some(&start)
     }

@@ -1,6 +1,6 @@
 //! Routes the connections to a peer through a third node while the direct link is down.
 //!
-//! This works below every protocol on the peer port, so replication, snapshots and forwarded requests all follow.
+//! A detour tunnels whole connections, so it applies to replication, snapshots and forwarded requests alike.
 
 use super::link::{Link, until};
 use super::peers::TransportShared;
@@ -11,13 +11,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// How often a link is checked. A working link carries two probes in this time.
+/// How often a link is checked. Peers are probed twice in this time, so a working link should never be silent for this
+/// long.
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 /// A detour ends after this many successful direct connections in a row.
 const RECOVERED_AFTER: u32 = 3;
 /// How long the requests in a tunnel have to finish after its detour has ended.
 const DRAIN_FOR: Duration = Duration::from_secs(15);
-/// The most nodes that are tried as the middle of a detour in one check.
+/// The maximum number of peers to try as a relay in one check.
 const CANDIDATES: usize = 3;
 
 struct Watcher {
@@ -26,7 +27,7 @@ struct Watcher {
     link: Arc<Link>,
     /// The link's count of responses when it was last checked.
     responses: u64,
-    /// Rotates the candidates.
+    /// An offset into the list of possible relays, advanced so that successive checks try different peers.
     turn: usize,
 }
 
@@ -71,7 +72,8 @@ impl Watcher {
         self.shared.book.borrow().get(&node).cloned()
     }
 
-    /// The next few peers that this node is directly connected to.
+    /// Returns up to [`CANDIDATES`] directly connected peers that could relay traffic to `self.to`, with their addresses.
+    /// Successive calls rotate through such peers.
     fn candidates(&mut self) -> Vec<(NodeId, String)> {
         let links = self.shared.links.lock().clone();
         let mut found: Vec<_> = links
@@ -102,7 +104,8 @@ impl Watcher {
                 closed,
             };
             if dialer.can_connect(&address, Some(&route)).await {
-                // The direct attempt must fail between two that succeed. Otherwise the peer is only starting, stopping or slow.
+                // Blame the link only if the relay works both before and after a failed direct attempt. Otherwise the peer
+                // itself may just be starting, stopping or slow.
                 let is_cut = !dialer.can_connect(&address, None).await
                     && dialer.can_connect(&address, Some(&route)).await
                     && self.is_silent();
@@ -124,7 +127,8 @@ impl Watcher {
         let mut successes = 0;
         while successes < RECOVERED_AFTER && self.address(self.to).as_ref() == Some(address) {
             tokio::time::sleep(CHECK_EVERY).await;
-            // A lost node and its replacement share an address, so the other watcher may have ended the detour.
+            // Routes are keyed by address. A lost node and its replacement can share one, so the watcher for the other node
+            // ID may have removed this route.
             if !dialer.has_route(address) {
                 break;
             }

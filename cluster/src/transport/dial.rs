@@ -39,8 +39,8 @@ pub struct Dialer {
 }
 
 impl Dialer {
-    /// Ignores the node and cluster IDs in `cfg`. With TLS, this needs a tokio runtime and fails if the certificates are
-    /// unusable.
+    /// Creates a dialer, ignoring the node and cluster IDs in `cfg`. With TLS, this needs a tokio runtime and fails if the
+    /// certificates are unusable.
     pub fn new(cfg: &PeerConfig) -> Result<Dialer, OpenError> {
         let keys = cfg.tls.as_ref().map(Keys::open).transpose()?;
         Ok(Dialer {
@@ -71,7 +71,7 @@ impl Dialer {
         connected.map_err(|e| format!("connecting to {address} failed: {}", chain(&e)))
     }
 
-    /// Sends new connections to `address` along a route, or directly again.
+    /// Makes new connections to `address` go through the relay in `route`, or directly if it is `None`.
     pub(super) fn set_route(&self, address: &str, route: Option<Route>) {
         let mut routes = self.routes.lock();
         match route {
@@ -112,9 +112,9 @@ impl Dialer {
                 .attempt(self.keys.as_deref(), &uri, route.clone())
                 .await
             {
-                // A node that was not listening yet may well use TLS.
+                // Don't fall back to plaintext: a refused connection says nothing about whether the peer uses TLS.
                 Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => Err(error),
-                // If both attempts fail, the first error says more.
+                // Retry in plaintext. If that fails too, report the TLS error, which is more informative.
                 Err(error) if falls_back => {
                     self.attempt(None, &uri, route).await.map_err(|_| error)
                 }

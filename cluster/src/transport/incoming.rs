@@ -1,6 +1,6 @@
 //! Accepts a limited number of connections from other nodes and performs their TLS handshakes.
 //!
-//! The peer is identified later.
+//! The peer's node ID is checked later, from the first message of each stream.
 
 use super::peers::TransportShared;
 use super::tls::Keys;
@@ -144,7 +144,7 @@ struct ConnectionSlot {
 }
 
 impl ConnectionSlot {
-    /// `None` when all are taken.
+    /// Reserves a slot, or returns `None` if the connection limit has been reached.
     fn take(shared: &Arc<TransportShared>) -> Option<ConnectionSlot> {
         let mut counts = shared.counts.lock();
         if counts.incoming >= shared.cfg.connections {

@@ -59,7 +59,7 @@ pub(super) struct Link {
     filled: Notify,
     /// Cuts the reconnection backoff short.
     nudge: Notify,
-    /// The route has changed.
+    /// Signals that the link must reconnect, because it has switched to or from a relay.
     rerouted: Notify,
     queue_frames: usize,
     queue_bytes: usize,
@@ -332,7 +332,7 @@ pub(super) async fn until(ended: &mut watch::Receiver<bool>) {
 async fn moved(book: &mut watch::Receiver<AddressBook>, node: NodeId, address: &str) {
     let other = book.wait_for(|book| book.get(&node).map(String::as_str) != Some(address));
     if other.await.is_err() {
-        // The book cannot change any more.
+        // The address book's sender was dropped, so the address will never change.
         std::future::pending::<()>().await;
     }
 }
@@ -399,7 +399,7 @@ async fn session(
             let frames = link.take(cfg.send_bytes);
             if frames.is_empty() {
                 link.filled.notified().await;
-                // Groups that are ready to run add their frames to the same message.
+                // Yield, so that other groups can queue their frames in time for the same message.
                 tokio::task::yield_now().await;
                 continue;
             }

@@ -206,7 +206,7 @@ pub(super) struct TransportShared {
     pub(super) counts: Mutex<Counts>,
     pub(super) ended: watch::Sender<bool>,
     pub(super) book: watch::Sender<AddressBook>,
-    /// Connections for the port's other services, each with its address.
+    /// Cached channels to each peer's non-Raft services, with the address that each was opened for.
     pub(super) channels: Mutex<BTreeMap<NodeId, (String, Channel)>>,
 }
 
@@ -347,7 +347,7 @@ impl PeerTransport {
         }
     }
 
-    /// Makes `start` the only process that is admitted as `node`, and sets its address.
+    /// Accepts only the process with ID `start` as `node` from now on, and sets its address.
     pub fn admit(&self, node: NodeId, start: u64, address: String) {
         self.shared.cfg.admission.admit(node, start);
         self.set_address(node, Some(address));

@@ -15,7 +15,7 @@ use x509_cert::der::Decode as _;
 
 /// How often the files are checked.
 const CHECK_EVERY: Duration = Duration::from_secs(5);
-/// They are also checked after a failed handshake, but at most this often.
+/// The delay before the extra check that follows a failed handshake, which limits how often such checks run.
 const CHECK_AGAIN_AFTER: Duration = Duration::from_millis(100);
 /// The maximum size of a file.
 const MAX_FILE_BYTES: u64 = 1 << 20;
@@ -27,7 +27,7 @@ pub struct TlsFigures {
     pub reloads: u64,
     /// Why the current files cannot be used. The previous certificates stay in effect.
     pub refused: Option<String>,
-    /// When the first of this node's certificates expires, in seconds since 1970.
+    /// The earliest expiry time in this node's certificate chain, in seconds since 1970.
     pub expires: Option<u64>,
 }
 

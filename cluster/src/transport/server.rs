@@ -133,7 +133,8 @@ impl Server {
                 }
             };
             if answered.is_some() && !running.is_empty() {
-                // One write of the log completes the appends of several groups.
+                // One log write completes the appends of several groups. Yield, so that their responses can share a
+                // message.
                 tokio::task::yield_now().await;
             }
             let mut frames: Vec<Frame> = answered.into_iter().collect();
@@ -200,7 +201,7 @@ impl Server {
         };
         tokio::select! {
             () = until(&mut ended) => {}
-            // The final response is still due after the input has ended.
+            // Keep running after the last part has arrived, because the final response still has to be sent.
             () = async { reading.await; std::future::pending().await } => {}
             // Once the snapshot is installed or rejected, further parts are irrelevant.
             ((), ()) = async { tokio::join!(taking, saying) } => {}
@@ -243,7 +244,7 @@ impl Peers for Server {
         };
         // There is room: the channel is new.
         drop(tx.try_send(Ok(hello)));
-        // It can reach us, so it is worth trying to reach it.
+        // The peer is evidently running, so retry the outgoing link to it without waiting for the backoff.
         if let Some(link) = self.shared.links.lock().get(&from) {
             link.nudge();
         }

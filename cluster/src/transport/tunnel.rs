@@ -14,17 +14,17 @@ use tokio::sync::{mpsc, watch};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
-/// The most data in one part.
+/// The maximum payload of one tunnel message, in bytes.
 const PART_BYTES: usize = 64 << 10;
-/// Parts that may wait for the network, in each direction.
+/// The number of tunnel messages that may be queued for sending in each direction.
 const PARTS_AHEAD: usize = 4;
 
-/// A way to one peer through another.
+/// A route to a peer through a relay node.
 #[derive(Debug, Clone)]
 pub(super) struct Route {
-    /// The address of the node in the middle.
+    /// The relay's address.
     pub via: String,
-    /// The first part of each tunnel, with the greeting and the destination.
+    /// The first message of each tunnel, which identifies this node and names the destination.
     pub opening: TunnelPart,
     /// The route's tunnels close when the sender is dropped.
     pub closed: watch::Receiver<bool>,
@@ -56,7 +56,7 @@ pub(super) fn open(direct: Dialer, route: Route) -> BoxFuture<'static, io::Resul
     })
 }
 
-/// Joins a tunnel to the connection to its destination, and returns the parts that come back.
+/// The relay's side of a tunnel: writes `incoming` to `destination`, and returns a stream of the data that it sends back.
 pub(super) fn join(
     destination: tokio::net::TcpStream,
     incoming: Streaming<TunnelPart>,

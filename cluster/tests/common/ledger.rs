@@ -1,4 +1,5 @@
-//! A toy machine: a ledger of texts, each with how often and where it was applied, and a history that outlives restarts.
+//! A toy state machine that records how often each text was applied and at which log position. Its history survives
+//! restarts.
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -36,9 +37,9 @@ pub struct Ledger {
     pub history: Arc<Mutex<History>>,
     pub keep_history: AtomicBool,
     pub panic_on: Mutex<Option<String>>,
-    /// The next cut panics when it is taken.
+    /// Makes the next call to `Machine::cut` panic.
     pub panic_in_cut: AtomicBool,
-    /// The next cut panics when it is notified that it is durable.
+    /// Makes `Cut::done` panic after the next successful checkpoint.
     pub panic_in_done: AtomicBool,
     pub cuts: AtomicU64,
     pub full_cuts: AtomicU64,
@@ -159,7 +160,7 @@ impl Cut for LedgerCut {
     }
 }
 
-/// The ledger behind an `Arc`, so that a cut can give its changes back when it fails.
+/// Wraps the ledger in an `Arc`, so that a failed checkpoint can mark its lines as changed again.
 pub struct Shared(pub Arc<Ledger>);
 
 impl Machine for Shared {

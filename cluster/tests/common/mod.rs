@@ -119,7 +119,7 @@ pub async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// Runs in a runtime of its own and then drops it, tasks and all, as a kill would.
+/// Runs `run` in its own runtime and then drops the runtime with all its tasks, which simulates killing the process.
 pub fn killed<T>(run: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)

@@ -18,9 +18,9 @@ pub struct Keeper {
     inner: Arc<dyn Machine>,
     pub chronicle: Arc<Mutex<Chronicle>>,
     pending: Arc<Mutex<BTreeMap<Position, String>>>,
-    /// Pieces that other nodes sent.
+    /// The number of history pieces received in snapshots.
     pub taken: AtomicU64,
-    /// Refuses the piece with this number, once.
+    /// The index of a history piece to reject once, which interrupts its snapshot.
     pub refuse: AtomicU64,
     pub whole: AtomicBool,
 }

@@ -39,14 +39,14 @@ pub struct Node {
     pub keeper: Arc<Keeper>,
 }
 
-/// Nodes, their disks and the wires between them.
+/// A test cluster: its nodes, their data directories and the proxies between them.
 pub struct World {
     dirs: BTreeMap<NodeId, TempDir>,
     chronicles: BTreeMap<NodeId, Arc<Mutex<Chronicle>>>,
     pub nodes: BTreeMap<NodeId, Node>,
     pub wires: Wires,
     parts: BTreeMap<NodeId, Part>,
-    /// The piece of history that each node started from now on refuses, once.
+    /// Nodes started from now on reject the history piece with this index once, which interrupts a snapshot.
     pub refuse: u64,
     /// The TLS settings for nodes that start from now on.
     pub tls: Option<PeerTls>,
@@ -91,7 +91,7 @@ impl World {
         world
     }
 
-    /// Waits until one node owns and all others follow it.
+    /// Waits until one node owns the group and all the others follow it.
     pub async fn settled(&self) {
         until("one owner whom all follow", || {
             let leads = |node: &Node| match &*node.group.role().borrow() {
@@ -311,7 +311,8 @@ pub fn peer_config(node: NodeId) -> PeerConfig {
     }
 }
 
-/// Runs a test in a runtime, and ends the nodes outside of it.
+/// Runs an async test, and then drops its nodes outside the runtime, because tokio forbids dropping their runtimes in async
+/// code.
 pub fn world(run: impl AsyncFnOnce(&mut World)) {
     let driver = driver();
     let mut world = World::new();

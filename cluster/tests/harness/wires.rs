@@ -1,4 +1,4 @@
-//! The network between the nodes of a test: a TCP proxy for each pair and direction, which can hold the bytes of either side.
+//! The test network: a TCP proxy for each ordered pair of nodes, which can pause traffic in either direction.
 
 use parking_lot::Mutex;
 use sojourn_cluster::NodeId;
@@ -20,7 +20,7 @@ struct Wire {
     there: watch::Sender<bool>,
     /// Whether bytes flow from the server to the client.
     back: watch::Sender<bool>,
-    /// Counts how often all connections were broken.
+    /// Incremented to close all of this proxy's connections.
     broken: watch::Sender<u64>,
 }
 

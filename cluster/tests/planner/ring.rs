@@ -140,7 +140,8 @@ fn a_node_is_skipped_only_when_it_has_its_share() {
         let ring = ring(&all);
         all.push(node(99, "z1", Standing::Draining));
         let layout = planned(&Layout::alone(256, 99).unwrap(), &all).target;
-        // No node is full before the last shards are placed. Choosing by load alone would match one shard in four at best.
+        // Nodes fill up only near the end, so most shards should get their first three nodes on the ring. A planner that
+        // ignored the ring would match at most one shard in four.
         let on_first_three = shards(&layout).filter(|shard| {
             ring.order(*shard)[..3]
                 .iter()

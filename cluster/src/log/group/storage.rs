@@ -80,7 +80,8 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
     async fn save_committed(&mut self, committed: Option<LogId>) -> Result<(), StorageError> {
         self.inner.state.lock().committed = committed;
         if let Some(id) = committed {
-            // The mark is buffered. Losing it loses no entries, and only delays their replay until the next barrier.
+            // The commit position is only buffered here. If a crash loses it, the entries remain in the log and are applied
+            // once a leader reports them as committed.
             self.inner
                 .writer
                 .note_committed(self.inner.group, format::encode_log_id(&id));
@@ -216,7 +217,7 @@ impl RaftLogStorage<TypeConfig> for GroupLog {
             }
             state.purged = state.purged.max(Some(upto));
             state.trim_recent(0, upto.index + 1);
-            // Keep one mark at or before the purge point, as the baseline for byte counts.
+            // Keep one size sample at or before the purge point, as the baseline for byte counts.
             while state
                 .marks
                 .get(1)
