@@ -65,7 +65,7 @@ fn with_spent<T>(change: impl FnOnce(&mut Spent) -> T) -> Option<T> {
 /// allowance for regular expressions.
 ///
 /// # Errors
-/// The allowance ran out. The result is discarded, because a parser may have taken that for a syntax error.
+/// The allowance was exceeded. The result of `parse` is discarded, because it may have misreported this as a syntax error.
 pub fn limited<T>(parse: impl FnOnce() -> T) -> Result<T, String> {
     let allowance = match Allowance::current() {
         Allowance::Unset => Allowance::Limited(Arc::default()),

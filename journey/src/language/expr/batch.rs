@@ -1,7 +1,7 @@
 //! Evaluates many expressions against one large input, such as the events of a webhook.
 //!
-//! Lists are limited only by the budget here. A macro that picks elements by a field, as in
-//! `body.rows.filter(row, row.id == item.id)`, uses an index, so that looking up every item takes linear time overall.
+//! The usual limit on a list's length does not apply here, only the cost budget. A macro that picks elements by a field, as
+//! in `body.rows.filter(row, row.id == item.id)`, uses an index, so that looking up every item takes linear time overall.
 
 use super::eval::Eval;
 use super::tree::{Macro, MacroKind, Node, Op, Path};
@@ -40,7 +40,8 @@ impl Batch {
         }
     }
 
-    /// Like [`Expression::eval_with`], except that no missing value or operator can hide that a limit was exceeded.
+    /// Like [`Expression::eval_with`], but always reports an exceeded limit, even if an operator such as `||` or a missing
+    /// value would have masked the error.
     ///
     /// # Errors
     /// The expression or the whole batch has exceeded its budget, or a decoder's input is too large.

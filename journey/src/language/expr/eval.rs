@@ -1,7 +1,8 @@
 //! Evaluates an expression within a budget. The result is a value, unknown or an error.
 //!
-//! An operator with an unknown operand is unknown. Unknown takes precedence over an error, because the missing value
-//! may still resolve the error. `&&`, `||`, `all` and `any` absorb both, on either side.
+//! An operator with an unknown operand is unknown. Unknown takes precedence over an error, because the missing value may
+//! still resolve the error. `&&`, `||`, `all` and `any` ignore both if another operand decides the result: `x || true` is
+//! true even if `x` is unknown or fails.
 
 use super::embedded::Embedded;
 use super::functions::{self, Function};
@@ -35,7 +36,7 @@ pub(super) struct Eval<'a> {
     /// The first limit that was exceeded. It is recorded even if an operator such as `||` discards
     /// the error.
     pub(super) exceeded: Option<String>,
-    /// The zone of times without an offset.
+    /// The time zone for parsing timestamps that have no UTC offset.
     pub(super) zone: TimeZone,
     /// The default zone for extracting a time's year, day or hour.
     pub(super) home: TimeZone,
@@ -138,7 +139,8 @@ impl<'a> Eval<'a> {
         self.added(node, value)
     }
 
-    /// In lenient mode, replaces a value that `+` has joined from fields of numeric text with their sum.
+    /// In lenient mode, re-evaluates a concatenation of fields as a sum, because the caller needs a number. If `a` is `"1"`
+    /// and `b` is `"2"`, `a + b` gives 3 instead of `"12"`. Other values are returned unchanged.
     fn added(&mut self, node: &'a Node, value: Cow<'a, Value>) -> Out<'a> {
         match node {
             _ if !self.is_lenient || !matches!(*value, Value::String(_)) => Ok(value),
@@ -225,7 +227,7 @@ impl<'a> Eval<'a> {
                 None => Err(Miss::Unknown(vec![path.text.clone()])),
             },
             Node::Local => {
-                // Lowering makes `Local` only inside a macro, which puts a value here first.
+                // `Node::Local` occurs only inside a macro, which pushes its loop variable before it evaluates its body.
                 let value = self
                     .locals
                     .last()

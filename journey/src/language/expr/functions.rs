@@ -221,7 +221,7 @@ pub(super) fn call(
 fn decode(eval: &mut Eval<'_>, decoder: &Decoder, value: &Value) -> Result<Value, Miss> {
     let name = decoder.name;
     let bytes = match value {
-        // Senders write null for a field that they leave out.
+        // Pass null through instead of failing, because senders often use it for an absent field.
         Value::Null => return Ok(Value::Null),
         Value::String(text) => text.as_bytes(),
         Value::Bytes(bytes) => bytes.as_slice(),

@@ -14,7 +14,7 @@ use std::sync::Arc;
 /// Supplies the `execution` fields that come from the journey's definition, during one evaluation.
 pub(super) struct Journey {
     outline: Option<Arc<Outline>>,
-    /// The execution's owner. It is computed at most once, because it does not count towards the evaluation's cost.
+    /// Caches `execution.owner`. Computing it is not charged to the evaluation's budget, so it must happen at most once.
     owner: OnceCell<Option<String>>,
 }
 
@@ -124,7 +124,8 @@ fn signal<'a>(scope: &Scope<'a>, signal: &'a Signal, fields: &[String]) -> Optio
     }
 }
 
-/// `customer.id` is the customer key under which the execution began; [`Customer::field`] has the others.
+/// Resolves a `customer.…` path. `customer.id` is the key that the customer had when the execution started, even after a
+/// merge. All other fields come from [`Customer::field`].
 ///
 /// [`Customer::field`]: crate::customer::Customer::field
 fn customer<'a>(scope: &Scope<'a>, fields: &[String]) -> Option<Cow<'a, Value>> {

@@ -127,7 +127,8 @@ impl Lowering {
         self.lower(expr, depth + 1).map(Box::new)
     }
 
-    /// Lowers `expr` as a path of constant fields, unless it starts with a macro's variable.
+    /// Lowers a path such as `a.b["c"]`. Returns `None` if `expr` is not such a path, or starts with a macro's loop
+    /// variable.
     fn path(&mut self, expr: &IdedExpr) -> Result<Option<Node>, String> {
         let mut segments = Vec::new();
         let mut at = expr;

@@ -7,7 +7,7 @@ use super::{Base, Scope};
 use crate::audience::Measure;
 use crate::value::Value;
 
-/// The most characters that are shown of a value.
+/// Displayed values are truncated to this many characters.
 const VALUE_CHARS: usize = 120;
 /// The most values that are listed for a condition that is not a simple comparison.
 const LISTED: usize = 4;
@@ -15,9 +15,9 @@ const LISTED: usize = 4;
 /// The values that one part of a condition tested. Fields that do not apply are empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Observed {
-    /// The value that the part tests: `paid`.
+    /// The value that was found, such as `paid`.
     pub actual: String,
-    /// The value or bound that a comparison requires: `Paid`, `at least 20`.
+    /// The value or bound that the comparison requires, such as `Paid` or `at least 20`.
     pub expected: String,
     /// A readable description, such as ``is `paid`, expected `Paid` ``.
     pub detail: String,

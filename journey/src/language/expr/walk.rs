@@ -1,5 +1,5 @@
-//! Evaluates `all`, `any`, `exists_one`, `map` and `filter` element by element, absorbing unknown values as `&&` and
-//! `||` do.
+//! Evaluates `all`, `any`, `exists_one`, `map` and `filter` element by element. Like `&&` and `||`, `all` and `any` ignore
+//! an unknown element if another one decides the result.
 
 use super::Miss;
 use super::eval::{Eval, Out, size, truth, worse};
@@ -112,7 +112,8 @@ impl Collected {
     fn miss(&mut self, miss: Miss) -> Result<(), Miss> {
         match miss {
             Miss::Unknown(paths) => self.named.extend(paths),
-            // An exhausted budget fails again at the next node, so continuing costs at most one step per element.
+            // Continuing is cheap even if the error is an exhausted budget, because the remaining elements then fail
+            // quickly too.
             error => self.miss = Some(worse(self.miss.take(), error)),
         }
         Ok(())
