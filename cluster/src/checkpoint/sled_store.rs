@@ -5,12 +5,13 @@
 
 pub(crate) mod inspect;
 mod rewrite;
+mod unflushed;
 
+use self::unflushed::Unflushed;
 use super::{CheckpointStore, EachChunk, StoreFault};
 use crate::error::{OpenError, panic_text};
 use crate::id::GroupId;
 use parking_lot::{Mutex, RwLock};
-use std::collections::HashMap;
 use std::ops::Bound;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -46,9 +47,7 @@ struct OpenSled {
 pub(crate) struct SledStore {
     /// `None` after a failure: sled then refuses everything until it is opened again.
     opened: RwLock<Option<OpenSled>>,
-    /// For each group with unflushed writes, the sled instance that received the first of them. The writes are lost if that
-    /// instance has since failed.
-    unflushed: Mutex<HashMap<GroupId, u64>>,
+    unflushed: Mutex<Unflushed>,
     cache_bytes: u64,
     dir: PathBuf,
 }
@@ -281,40 +280,37 @@ impl CheckpointStore for SledStore {
                     batch.insert(&piece_key(&key, number)[..], piece);
                 }
             }
-            self.unflushed.lock().entry(group).or_insert(open.number);
-            open.chunks.apply_batch(batch)
+            open.chunks.apply_batch(batch)?;
+            self.unflushed.lock().wrote(group, open.number);
+            Ok(())
         })
     }
 
     fn put_manifest(&self, group: GroupId, manifest: &[u8]) -> Result<(), StoreFault> {
         self.check_room("storing a manifest")?;
         self.with("storing a manifest", |open| {
-            self.unflushed.lock().entry(group).or_insert(open.number);
-            open.manifests
-                .insert(group.0.to_be_bytes(), manifest)
-                .map(drop)
+            open.manifests.insert(group.0.to_be_bytes(), manifest)?;
+            self.unflushed.lock().wrote(group, open.number);
+            Ok(())
         })
     }
 
     fn delete_manifest(&self, group: GroupId) -> Result<(), StoreFault> {
         self.with("removing a manifest", |open| {
-            self.unflushed.lock().entry(group).or_insert(open.number);
-            open.manifests.remove(group.0.to_be_bytes()).map(drop)
+            open.manifests.remove(group.0.to_be_bytes())?;
+            self.unflushed.lock().wrote(group, open.number);
+            Ok(())
         })
     }
 
     fn flush(&self, group: GroupId) -> Result<(), StoreFault> {
         let opening = self.with("flushing the checkpoints", |open| {
-            let begun = self.unflushed.lock().clone();
+            let covered = self.unflushed.lock().writes();
             open.db.flush()?;
-            // Other groups count as flushed only if they wrote before the flush started.
-            let mut unflushed = self.unflushed.lock();
-            unflushed.retain(|other, number| {
-                *other == group || *number != open.number || !begun.contains_key(other)
-            });
+            self.unflushed.lock().flushed(open.number, covered);
             Ok(open.number)
         })?;
-        match self.unflushed.lock().remove(&group) {
+        match self.unflushed.lock().take(group) {
             Some(begun) if begun != opening => Err(StoreFault {
                 what:
                     "flushing the checkpoints: this checkpoint's chunks were lost when the store failed"
