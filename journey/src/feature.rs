@@ -95,7 +95,7 @@ pub enum Feature {
     Reminders,
     /// Entries of `all` and `sequence` with their own `where`.
     StepConditions,
-    /// `round`, and `when` in a repeat.
+    /// The variable `round` in a repeat's actions, and a repeat's `when` condition.
     Rounds,
     /// The filter `| json`.
     TypedValues,

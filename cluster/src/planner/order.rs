@@ -21,7 +21,7 @@ enum Need {
     Prefers,
 }
 
-/// The moves from one layout to another, in order.
+/// The moves that turn `before` into `after`, most urgent first.
 pub(super) fn moves(
     before: &Layout,
     after: &[Vec<NodeId>],

@@ -65,7 +65,7 @@ pub(crate) fn member<'v>(value: &'v Value, name: &str) -> Option<Cow<'v, Value>>
     }
 }
 
-/// Takes a part of a value, without copying it if the value is borrowed.
+/// Selects a nested value, such as a field, by calling `part`. Nothing is copied if `value` is borrowed.
 pub(crate) fn descend<'v>(
     value: Cow<'v, Value>,
     part: impl FnOnce(&Value) -> Option<Cow<'_, Value>>,

@@ -95,7 +95,7 @@ fn summary(audience: &Audience, explanation: &Explanation) -> String {
 fn announcement(audience: &Audience, membership: &Membership) -> Option<String> {
     if membership.member != membership.announced {
         return Some(format!(
-            "Journeys will hear of the change once it has lasted {}.",
+            "Journeys will be notified of the change once it has lasted {}.",
             audience.settle
         ));
     }
