@@ -240,7 +240,7 @@ fn reads_zone(node: &Node) -> bool {
         || operands(node).into_iter().any(reads_zone)
 }
 
-/// The calls whose signals can count against a customer. Any use other than "at least so many" is assumed to.
+/// The calls that may select a customer for having no such signal. A use that is not recognised is assumed to.
 fn negated_measures(node: &Node, is_negated: bool) -> Vec<&Measure> {
     match node {
         Node::Measure(_) if !is_negated => Vec::new(),
@@ -251,11 +251,24 @@ fn negated_measures(node: &Node, is_negated: bool) -> Vec<&Measure> {
             .collect(),
         Node::Binary(op, sides) => match (op, &sides[0], &sides[1]) {
             (Op::Greater | Op::GreaterOrEqual, more, Node::Literal(_))
-            | (Op::Less | Op::LessOrEqual, Node::Literal(_), more)
-            | (Op::Equal, more, Node::Literal(Value::Bool(true)))
-            | (Op::NotEqual, more, Node::Literal(Value::Bool(false) | Value::Int(0))) => {
+            | (Op::Less | Op::LessOrEqual, Node::Literal(_), more) => {
                 negated_measures(more, is_negated)
             }
+            (Op::Equal | Op::NotEqual, other, Node::Literal(value))
+            | (Op::Equal | Op::NotEqual, Node::Literal(value), other) => {
+                let is_some = matches!(value, Value::Bool(true) | Value::Int(1..));
+                let is_none = matches!(value, Value::Bool(false) | Value::Int(0));
+                if is_some || is_none {
+                    let holds_for_none = is_none == matches!(op, Op::Equal);
+                    negated_measures(other, is_negated != holds_for_none)
+                } else {
+                    all_measures(node)
+                }
+            }
+            (Op::Add, left, right) => [left, right]
+                .into_iter()
+                .flat_map(|side| negated_measures(side, is_negated))
+                .collect(),
             _ => all_measures(node),
         },
         _ => all_measures(node),
