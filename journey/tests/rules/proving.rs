@@ -350,9 +350,10 @@ fn a_diff_shows_changed_business_hours() {
 }
 
 #[test]
-fn a_diff_shows_changed_webhook_options() {
+fn a_diff_shows_changed_message_options() {
     for keys in [
         "enter: [webhook: { to: crm@ }]",
+        "enter: [email: { to: '{{ customer.email }}', template: t@ }]",
         "repeat: { every: 1d, do: [webhook: { to: crm@ }] }",
     ] {
         for extra in [", required: true", ", only_in_stage: false"] {
