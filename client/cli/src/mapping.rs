@@ -11,7 +11,7 @@ const HEADING: &str = "Mapping options";
 pub struct ConsentArgs {
     /// How to read a consent column, as COLUMN=MEANING or COLUMN:VALUE=MEANING [default: detected]
     ///
-    /// A column is opt-in (yes means subscribed), opt-out (yes or a date means unsubscribed), sms-opt-in, sms-opt-out,
+    /// A column is opt-in (yes or a date means subscribed), opt-out (yes or a date means unsubscribed), sms-opt-in, sms-opt-out,
     /// labels (only values such as "unsubscribed" count) or ignore. A value is subscribed, unsubscribed, bounced or
     /// complained.
     #[arg(long, value_name = "ANSWER")]
