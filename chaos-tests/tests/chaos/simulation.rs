@@ -72,7 +72,7 @@ fn a_simulation_loses_a_disk_and_restores_its_backups() -> Result<()> {
 fn merges_lose_and_duplicate_nothing() -> Result<()> {
     let (mut linked, mut unlinked, mut backups) = (0, 0, 0);
     let (mut claimed, mut crashes) = (0, [0, 0]);
-    for seed in [2, 3, 5] {
+    for seed in 1..=8 {
         let ended = simulation::run(&Plan {
             merges: 30,
             batches: 0,
