@@ -172,6 +172,7 @@ impl Providers {
         let now = clock::wall().0 as f64 / 1e6;
         let verified = verifier.id_token(id_token, &attempt.derive("nonce"), now);
         let mut claims = verified.map_err(|why| format!("its ID token is invalid: {why}"))?;
+        claims.chosen_claim.clone_from(&provider.email_claim);
 
         // Many providers report groups, and some even the address, only as user info. A test fetches it in any case, to
         // show every claim that a rule could use.

@@ -14,6 +14,8 @@ pub struct Claims {
     pub user_info_error: Option<String>,
     /// User info that only a test has fetched. It is shown, but decides nothing.
     pub(super) unused_user_info: Object,
+    /// The claim that an administrator vouches for with `--email-claim`, or an empty string.
+    pub(super) chosen_claim: String,
     id_token: Object,
     user_info: Object,
 }
@@ -24,6 +26,7 @@ impl Claims {
             subject,
             user_info_error: None,
             unused_user_info: Object::new(),
+            chosen_claim: String::new(),
             id_token,
             user_info: Object::new(),
         }
@@ -98,7 +101,7 @@ impl Claims {
     /// Whether a claim's value is an address that the provider reports as unverified. Neither accounts nor rules trust one.
     ///
     /// `email_verified` describes `email` and its copies in other claims, but says nothing about a different address.
-    /// Without `email`, it describes every address that lacks a flag of its own, such as `user.email_verified`.
+    /// Without `email`, it describes the claims that may replace it and lack a flag of their own, such as `user.email_verified`.
     fn is_unverified(&self, path: &str, value: &str) -> bool {
         let sent = |name: &str| {
             let found = [find(&self.id_token, name), find(&self.user_info, name)];
@@ -109,8 +112,16 @@ impl Claims {
         let is_copy = addresses.any(|address| normalise(address) == normalise(value));
         let has_own_verdict = path.ends_with("email") && self.has(&format!("{path}_verified"));
         let has_email = sent("email").any(|email| email.to_string().contains('@'));
-        let replaces_email = !has_email && !has_own_verdict && value.contains('@');
+        let replaces_email =
+            !has_email && !has_own_verdict && value.contains('@') && self.may_replace_email(path);
         (has_own_verdict && is_denied(path)) || ((is_copy || replaces_email) && is_denied("email"))
+    }
+
+    /// Whether a claim may hold an address that the person entered. Some providers send `email_verified: false` for
+    /// everyone without an address, which says nothing about their groups or a login name that an administrator trusts.
+    fn may_replace_email(&self, path: &str) -> bool {
+        let is_single = self.get(path).is_some_and(Value::is_string);
+        path.to_lowercase().contains("mail") || (is_single && path != self.chosen_claim)
     }
 
     /// Whether user info that a real login would not fetch marks the address as unverified.
@@ -261,8 +272,8 @@ mod tests {
                 ("upn", json!({ "upn": KIM, "email": " Kim@Example.org", "email_verified": verdict }), json!({})),
                 ("upn", json!({ "upn": KIM, "email": ["bo@example.org", KIM], "email_verified": verdict }), json!({})),
                 ("upn", json!({ "upn": KIM, "email": "bo@example.org" }), json!({ "email": KIM, "email_verified": verdict })),
-                ("upn", json!({ "upn": KIM, "email_verified": verdict }), json!({})),
-                ("upn", json!({ "upn": KIM, "email": "" }), json!({ "email_verified": verdict })),
+                ("mail", json!({ "mail": KIM, "email_verified": verdict }), json!({})),
+                ("emails", json!({ "emails": [KIM], "email": "" }), json!({ "email_verified": verdict })),
                 ("user.email", json!({ "user": { "email": KIM, "email_verified": verdict } }), json!({})),
                 ("https://a.example/email", json!({ "https://a.example/email": KIM }), json!({ "https://a.example/email_verified": verdict })),
                 ("user.mails", json!({ "user": { "mails": [KIM] }, "email": KIM, "email_verified": verdict }), json!({})),
@@ -272,7 +283,8 @@ mod tests {
                     email_claim: claim.to_owned(),
                     ..Default::default()
                 };
-                let claims = reported(&token, &info);
+                let mut claims = reported(&token, &info);
+                claims.chosen_claim.clone_from(&provider.email_claim);
                 let found = [claims.email(&provider).is_ok(), claims.matches(claim, KIM)];
                 assert_eq!(found, [trusted.contains(verdict); 2], "{token} {info}");
             }
@@ -289,6 +301,24 @@ mod tests {
             assert!(claims.mismatch("email", KIM).contains("not verified"));
             assert!(claims.matches("groups", "staff") && claims.matches("sub", KIM));
             assert!(claims.matches("upn", "bo@example.org"));
+        }
+    }
+
+    #[test]
+    fn a_person_without_an_email_keeps_their_groups_and_the_chosen_claim() {
+        let provider = LoginProvider {
+            email_claim: "upn".to_owned(),
+            ..Default::default()
+        };
+        for email in [Value::Null, json!("")] {
+            let token = json!({ "upn": KIM, "email": email, "groups": ["staff@example.org"] });
+            let mut claims = reported(&token, &json!({ "email_verified": false }));
+            assert!(claims.matches("groups", "staff@example.org"));
+            assert!(!claims.matches("upn", KIM));
+
+            claims.chosen_claim.clone_from(&provider.email_claim);
+            assert_eq!(claims.email(&provider), Ok(KIM));
+            assert!(claims.matches("upn", KIM));
         }
     }
 
