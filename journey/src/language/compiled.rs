@@ -267,6 +267,17 @@ pub enum Trigger {
 }
 
 impl Trigger {
+    /// The trigger's delay, period or window.
+    pub(crate) fn wait(&self) -> Option<&Wait> {
+        match self {
+            Trigger::All { within, .. } | Trigger::Sequence { within, .. } => within.as_ref(),
+            Trigger::Absent { within: wait, .. }
+            | Trigger::Idle { period: wait, .. }
+            | Trigger::After(wait) => Some(wait),
+            Trigger::Any(_) | Trigger::At(_) | Trigger::Condition | Trigger::ByHand => None,
+        }
+    }
+
     /// Whether a timer fires the trigger.
     pub fn is_timed(&self) -> bool {
         matches!(

@@ -82,6 +82,14 @@ pub(crate) struct BusinessHours {
 }
 
 impl Wait {
+    /// The business hours in which the wait is counted. `source` leaves them out.
+    pub(crate) fn business_hours(&self) -> Option<&BusinessHours> {
+        match &self.kind {
+            WaitKind::Business { open, .. } => Some(open),
+            _ => None,
+        }
+    }
+
     /// The due time of a wait that starts at `from`. A result before `from` means that it is due immediately.
     ///
     /// # Errors

@@ -234,6 +234,39 @@ fn a_kept_timer_follows_its_date_only_when_that_moves() {
 }
 
 #[test]
+fn reordered_repeats_are_paired_by_their_business_hours() {
+    let repeats = |days: [&str; 2], extra: &str| {
+        let [a, b] = days.map(|day| {
+            let every = format!("{{ business: 2h, weekdays: [{day}]{extra} }}");
+            format!("{{ every: {every}, at_most: 2, do: [{{ log: a }}] }}")
+        });
+        with(&format!("repeat: [{a}, {b}]"))
+    };
+    for extra in ["", ", holidays: ['2026-12-25']"] {
+        let mut run = Run::start(&repeats(["mon", "tue"], ""), "");
+        run.until("4h").migrate(&repeats(["tue", "mon"], extra), "");
+        // Monday at 13:00, then Tuesday at 11:00 and 13:00.
+        assert_eq!(run.until("14d").action_hours(), [5, 27, 29], "{extra}");
+    }
+}
+
+#[test]
+fn a_late_signal_counts_once_a_holiday_extends_the_window() {
+    for trigger in ["all", "sequence"] {
+        let text = |extra: &str| {
+            let within = format!("within: {{ business: 4h{extra} }}");
+            ways(&format!(
+                "{{ to: two, {trigger}: [a.b.x, a.b.y], {within} }}"
+            ))
+        };
+        let mut run = Run::start(&text(""), "");
+        run.until("7h").send("a.b.x");
+        run.migrate(&text(", holidays: ['2026-01-05']"), "");
+        assert_eq!(run.send("a.b.y").state.visit.stage, "two", "{trigger}");
+    }
+}
+
+#[test]
 fn repeats_keep_their_distance() {
     let every = |time| {
         with(&format!(

@@ -1,7 +1,7 @@
 //! Replays an execution's signals to compute what the new version needs but the old one did not collect: facts,
 //! variables, and the progress of triggers that have changed.
 
-use super::counterparts::is_same_trigger;
+use super::counterparts::keeps_progress;
 use super::{Migration, Versions, stage_named};
 use crate::compiled::{Compiled, FactPath, Transition, Trigger, Variable};
 use crate::customer::Customer;
@@ -230,7 +230,7 @@ pub(super) fn rebuilt<'a>(versions: Versions<'a>, stage: &str) -> Vec<&'a Transi
                 | Trigger::Sequence { .. }
                 | Trigger::Absent { .. }
                 | Trigger::Idle { .. }
-        ) && !old.is_some_and(|old| is_same_trigger(old, new))
+        ) && !old.is_some_and(|old| keeps_progress(old, new))
     });
     changed.map(|(_, new)| new).collect()
 }

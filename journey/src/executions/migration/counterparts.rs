@@ -7,6 +7,7 @@ use crate::changes::actions_text;
 use crate::compiled::{Compiled, Deadline, Repeat, Transition, Trigger};
 use crate::expr::Expression;
 use crate::reminder::{Lead, Reminder};
+use crate::wait::Wait;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -18,6 +19,8 @@ struct Profile {
     /// The kind of trigger and the target, which counterparts must share. `None` for parts without either.
     group: Option<String>,
     fields: Vec<String>,
+    /// Business hours only break ties, so that adding a holiday never restarts a timer.
+    hours: Vec<String>,
 }
 
 impl Versions<'_> {
@@ -54,6 +57,7 @@ impl Versions<'_> {
                     format!("{kept:?}"),
                     actions_text(&transition.actions),
                 ],
+                hours: hours(transition.trigger.wait()),
             }
         };
         let mut pairs = pair(
@@ -86,6 +90,7 @@ impl Versions<'_> {
                 deadline.after.source.clone(),
                 actions_text(&deadline.escalate),
             ],
+            hours: hours(Some(&deadline.after)),
         };
         pair(
             (old, |d: &Deadline| profile(d, self.mapped(d.to))),
@@ -123,6 +128,13 @@ pub(crate) fn is_same_trigger(old: &Transition, new: &Transition) -> bool {
     counts_same && source(old.where_.as_ref()) == source(new.where_.as_ref())
 }
 
+/// Whether a migration keeps a trigger's progress instead of replaying the visit. Business hours move the end of an `all` or
+/// `sequence` window, so a signal that was late may now count.
+pub(crate) fn keeps_progress(old: &Transition, new: &Transition) -> bool {
+    is_same_trigger(old, new)
+        && (new.trigger.is_timed() || hours(old.trigger.wait()) == hours(new.trigger.wait()))
+}
+
 pub(crate) fn repeats<'t>(old: &'t [Repeat], new: &'t [Repeat]) -> Pairs<'t, Repeat> {
     let profile = |repeat: &Repeat| Profile {
         group: None,
@@ -132,6 +144,7 @@ pub(crate) fn repeats<'t>(old: &'t [Repeat], new: &'t [Repeat]) -> Pairs<'t, Rep
             source(repeat.when.as_ref()),
             actions_text(&repeat.actions),
         ],
+        hours: hours(Some(&repeat.every)),
     };
     pair((old, profile), (new, profile))
 }
@@ -144,6 +157,7 @@ pub(crate) fn reminders<'t>(old: &'t [Reminder], new: &'t [Reminder]) -> Pairs<'
             source(reminder.when.as_ref()),
             actions_text(&reminder.actions),
         ],
+        hours: Vec::new(),
     };
     pair((old, profile), (new, profile))
 }
@@ -156,6 +170,7 @@ pub(crate) fn round(old: &Reminder, new: &Reminder, round: u32) -> Option<u32> {
     let profile = |lead: &Lead| Profile {
         group: None,
         fields: vec![lead.source.clone()],
+        hours: Vec::new(),
     };
     let pairs = pair((&old.leads[..], profile), (&new.leads[..], profile));
     let mut rounds = pairs.into_iter().zip(1..);
@@ -164,6 +179,17 @@ pub(crate) fn round(old: &Reminder, new: &Reminder, round: u32) -> Option<u32> {
 
 fn name(compiled: &Compiled, stage: Option<usize>) -> Option<&str> {
     Some(compiled.stages.get(stage?)?.name.as_str())
+}
+
+fn hours(wait: Option<&Wait>) -> Vec<String> {
+    let Some(open) = wait.and_then(Wait::business_hours) else {
+        return Vec::new();
+    };
+    vec![
+        format!("{}-{}", open.from, open.to),
+        format!("{:?}", open.weekdays),
+        format!("{:?}", open.holidays),
+    ]
 }
 
 fn source(expression: Option<&Expression>) -> String {
@@ -183,7 +209,8 @@ fn pair<'t, T>(
         for (n, other) in after.iter().enumerate() {
             if one.group == other.group && (one.group.is_some() || one.fields == other.fields) {
                 let equal = one.fields.iter().zip(&other.fields).filter(|(a, b)| a == b);
-                candidates.push((Reverse(equal.count()), o, n));
+                let hours = one.hours.iter().zip(&other.hours).filter(|(a, b)| a == b);
+                candidates.push((Reverse((equal.count(), hours.count())), o, n));
             }
         }
     }

@@ -11,7 +11,7 @@ use crate::graph::trigger;
 use crate::notice;
 use crate::problem::short;
 use crate::split::Metric;
-use crate::wait::{BusinessHours, WEEKDAYS, Wait, WaitKind};
+use crate::wait::{BusinessHours, WEEKDAYS, Wait};
 use std::fmt::Write;
 
 pub(super) struct Part {
@@ -299,7 +299,7 @@ fn transition(journey: &Compiled, number: usize, way: &Transition) -> Part {
         asks("when", way.when.as_ref()),
         stated("keeping ", keeps.join(", ")),
         does(&way.actions),
-        business_hours(wait_of(&way.trigger)),
+        business_hours(way.trigger.wait()),
     ];
     Part::new(&way.place, format!("transition {}", number + 1), fields)
 }
@@ -493,19 +493,9 @@ fn code(expression: &Expression) -> String {
     expression.source.clone()
 }
 
-fn wait_of(trigger: &Trigger) -> Option<&Wait> {
-    match trigger {
-        Trigger::All { within, .. } | Trigger::Sequence { within, .. } => within.as_ref(),
-        Trigger::Absent { within: wait, .. }
-        | Trigger::Idle { period: wait, .. }
-        | Trigger::After(wait) => Some(wait),
-        Trigger::Any(_) | Trigger::At(_) | Trigger::Condition | Trigger::ByHand => None,
-    }
-}
-
 /// The settings of a business wait that its `source` leaves out.
 fn business_hours(wait: Option<&Wait>) -> Field {
-    let Some(WaitKind::Business { open, .. }) = wait.map(|wait| &wait.kind) else {
+    let Some(open) = wait.and_then(Wait::business_hours) else {
         return plain(String::new());
     };
     let BusinessHours {

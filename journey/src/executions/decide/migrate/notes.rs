@@ -1,7 +1,7 @@
 //! Carries the [`Progress`] of reminders, and of `all` and `idle` triggers, over to the new version.
 
 use crate::execution::Execution;
-use crate::migration::counterparts::is_same_trigger;
+use crate::migration::counterparts::keeps_progress;
 use crate::migration::{MovedNote, Versions, counterparts};
 use crate::notes::Progress;
 
@@ -35,7 +35,7 @@ pub(super) fn moved(versions: Versions<'_>, before: &Execution) -> Vec<MovedNote
         let has_notes = || old.transitions.iter().any(|t| note(&t.place).is_some());
         if old.name == before.visit.stage && has_notes() {
             for (old, new) in versions.transitions(&old.transitions, &new.transitions) {
-                if let Some(old) = old.filter(|old| is_same_trigger(old, new))
+                if let Some(old) = old.filter(|old| keeps_progress(old, new))
                     && let Some(progress) = note(&old.place)
                 {
                     keep(&old.place, &new.place, progress);
