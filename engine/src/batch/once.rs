@@ -9,6 +9,7 @@ use sojourn_journey::broadcast::{CHANGED_RECIPIENT, SHARED_ADDRESS, journey_name
 use sojourn_journey::contact::reader::bare;
 use sojourn_journey::customer::Customer;
 use sojourn_journey::execution::Execution;
+use sojourn_journey::time::Time;
 use sojourn_proto::stored::{BatchAnswer, CatalogBroadcast};
 use sojourn_proto::v1::BatchOutcome;
 use std::collections::BTreeSet;
@@ -58,11 +59,21 @@ pub(super) fn has_entered(broadcast: &CatalogBroadcast, customer: &Customer) -> 
         || customer.archived(broadcast.batch, &journey).is_some()
 }
 
-/// Whether an audience selects people who missed or ignored an earlier broadcast, and this customer entered that broadcast.
-/// Other customers with the same address would otherwise seem to have missed it.
-pub(super) fn follows_up(space: &WorkspaceView, audience: &str, customer: &Customer) -> bool {
-    let saved = space.audiences.get(audience).into_iter();
-    let mut names = saved.flat_map(|saved| saved.audience.when.negated_texts());
+/// Whether an audience selects people who missed or ignored an earlier email, and this customer fails that condition or entered
+/// the broadcast that it names. Other customers with the same address would otherwise seem to have missed the email.
+pub(super) fn follows_up(
+    space: &WorkspaceView,
+    audience: &str,
+    customer: &Customer,
+    now: Time,
+) -> bool {
+    let Some(saved) = space.audiences.get(audience) else {
+        return false;
+    };
+    if saved.audience.rules_out_by_email(customer, now) {
+        return true;
+    }
+    let mut names = saved.audience.when.negated_texts().into_iter();
     names.any(|name| match of_journey(name) {
         Some(name) => space
             .broadcasts

@@ -136,7 +136,7 @@ impl<'a> Recipients<'a> {
         }
         choice.bars_address |= self.excludes(&record.customer, now);
         choice.bars_address |=
-            !choice.is_listed && once::follows_up(space, self.audience, &record.customer);
+            !choice.is_listed && once::follows_up(space, self.audience, &record.customer, now);
         Ok(choice)
     }
 

@@ -175,6 +175,34 @@ fn a_missed_email_is_recognised_however_the_condition_is_written() {
 }
 
 #[test]
+fn an_email_rules_a_customer_out_only_if_nothing_else_could_admit_them() {
+    for (when, expected) in [
+        ("!happened(email.opened)", true),
+        ("happened(email.opened) == false", true),
+        ("count(email.opened, 9d) == 0", true),
+        ("has(customer.vip) && !happened(email.opened, 9d)", true),
+        ("!(has(customer.vip) || happened(email.opened))", true),
+        ("has(customer.vip) || !happened(email.opened)", false),
+        ("has(customer.vip) && !happened(email.opened, 1d)", false),
+        ("has(customer.vip) && count(email.opened, 9d) < 3", false),
+        ("!(count(email.opened, 9d) < 3)", false),
+        ("happened(email.clicked)", false),
+        ("!happened(a.order)", false),
+    ] {
+        let text = format!("{{ audience: a, when: \"{when}\" }}");
+        let audience = Arc::new(Audience::parse(&text).expect(when));
+        let mut world = World::new(&[]);
+        world.simulation.remember_everyone();
+        world.simulation.put_audience(audience.clone()).unwrap();
+        world.step("0s", "a.order");
+        world.step("0s", "email.opened");
+        let customer = world.simulation.customer(&key()).expect("a record");
+        let found = audience.rules_out_by_email(customer, at("2d"));
+        assert_eq!(found, expected, "{when}");
+    }
+}
+
+#[test]
 fn totals_read_numeric_text_and_are_unknown_where_a_failure_matters() {
     const LARGE: &str = "count(a.order, 9d, signal.data.n > 100)";
     const SUM: &str = "sum(a.order, 9d, signal.data.n)";

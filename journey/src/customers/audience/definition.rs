@@ -1,13 +1,14 @@
 //! Reads an audience file.
 
 use super::{Key, Measure};
+use crate::customer::Customer;
 use crate::document::{self, Node, NodeKind};
 use crate::expr::allowance;
-use crate::expr::{Base, Expression};
+use crate::expr::{Base, Expression, Scope};
 use crate::feature::Feature;
 use crate::problem::{Problem, Severity, nearest, short};
 use crate::reading::{self, Rules};
-use crate::time::Span;
+use crate::time::{Span, Time};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -95,6 +96,17 @@ impl Audience {
     /// The condition's calls of `happened`, `count` and `sum`.
     pub fn measures(&self) -> &[Arc<Measure>] {
         self.when.measures()
+    }
+
+    /// Whether the emails that a customer was sent, opened or clicked keep them out, whatever else is true of them.
+    pub fn rules_out_by_email(&self, customer: &Customer, now: Time) -> bool {
+        let scope = Scope {
+            signal: None,
+            customer,
+            execution: None,
+            now,
+        };
+        self.when.is_ruled_out_by_email(&self.base, &scope)
     }
 
     /// The signal types that the condition asks about.

@@ -19,6 +19,7 @@ use std::sync::Arc;
 
 pub(super) const IN_AUDIENCE: &str = "in_audience";
 pub(super) const TOTALS: [&str; 2] = ["count", "sum"];
+const EMAIL_SIGNALS: [&str; 3] = ["email.sent", "email.opened", "email.clicked"];
 
 /// Quotes every argument of `in_audience`, `count` and `sum` before the source is parsed. Signal
 /// types and periods such as `90d` may not be valid CEL. The other arguments are parsed separately,
@@ -254,6 +255,10 @@ fn negated_measures(node: &Node, is_negated: bool) -> Vec<&Measure> {
             | (Op::Less | Op::LessOrEqual, Node::Literal(_), more) => {
                 negated_measures(more, is_negated)
             }
+            (Op::Less | Op::LessOrEqual, fewer, Node::Literal(_))
+            | (Op::Greater | Op::GreaterOrEqual, Node::Literal(_), fewer) => {
+                negated_measures(fewer, !is_negated)
+            }
             (Op::Equal | Op::NotEqual, other, Node::Literal(value))
             | (Op::Equal | Op::NotEqual, Node::Literal(value), other) => {
                 let is_some = matches!(value, Value::Bool(true) | Value::Int(1..));
@@ -272,6 +277,25 @@ fn negated_measures(node: &Node, is_negated: bool) -> Vec<&Measure> {
             _ => all_measures(node),
         },
         _ => all_measures(node),
+    }
+}
+
+/// See [`Expression::is_ruled_out_by_email`].
+fn fails_by_email(node: &Node, is_negated: bool, base: &Base, scope: &Scope<'_>) -> bool {
+    let fails = |node: &Node| fails_by_email(node, is_negated, base, scope);
+    match (node, is_negated) {
+        (Node::Not(operand), _) => fails_by_email(operand, !is_negated, base, scope),
+        (Node::And(nodes), false) | (Node::Or(nodes), true) => nodes.iter().any(fails),
+        (Node::And(nodes) | Node::Or(nodes), _) => nodes.iter().all(fails),
+        _ => {
+            let is_simple = matches!(node, Node::Measure(_))
+                || matches!(compared_measure(node), Some((_, Node::Literal(_))));
+            let is_email =
+                |measure: &Measure| EMAIL_SIGNALS.contains(&measure.signal_type.as_str());
+            is_simple
+                && negated_measures(node, is_negated).into_iter().any(is_email)
+                && super::holds(node, base, scope).is_ok_and(|holds| holds == is_negated)
+        }
     }
 }
 
@@ -309,6 +333,11 @@ impl Expression {
             .filter_map(|measure| measure.condition.as_ref())
             .flat_map(|condition| literal_texts(&condition.node))
             .collect()
+    }
+
+    /// Whether the emails that a customer was sent, opened or clicked are enough to make the condition false.
+    pub(crate) fn is_ruled_out_by_email(&self, base: &Base, scope: &Scope<'_>) -> bool {
+        fails_by_email(&self.node, false, base, scope)
     }
 
     /// The numeric literals in the expression.

@@ -395,6 +395,7 @@ async fn a_shared_address_gets_no_copy_from_a_waiting_email_or_a_follow_up() -> 
             "happened(email.sent, signal.data.journey == 'broadcast.news')",
             2,
         ),
+        ("!happened(email.sent)", 1),
         ("!happened(email.sent, signal.data.template == 'news')", 1),
         (
             "happened(email.sent, signal.data.template == 'news') == false",
