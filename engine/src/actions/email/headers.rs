@@ -4,6 +4,8 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use lettre::message::header::{self, HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Mailboxes};
+use regex::Regex;
+use std::sync::LazyLock;
 
 /// The longest address or word that is written on one line. RFC 5322 allows 998 characters, including the header's name.
 const LINE_BYTES: usize = 900;
@@ -31,29 +33,67 @@ pub(super) fn header(name: &'static str, value: &str) -> HeaderValue {
     HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned())
 }
 
+/// Captures the start of an encoded word, up to its first placeholder or tag.
+static OPENING: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"(=\?[^? ]+\?[bBqQ]\?[^? {]*)\{[{%]").expect("the pattern is valid")
+});
+
+/// If `text` starts with an encoded word that has this [`OPENING`], returns the word's length and its decoded text.
+fn decode_filled(text: &str, opening: &str) -> Option<(usize, String)> {
+    let (filled, _) = text.strip_prefix(opening)?.split_once("?=")?;
+    let is_utf8 = opening.to_ascii_lowercase().starts_with("=?utf-8?");
+    if filled.len() > LINE_BYTES || !(is_utf8 || filled.is_ascii()) {
+        return None;
+    }
+    // Values are inserted without encoding, and the decoder would drop their non-ASCII characters.
+    let escape = |byte: u8| match byte.is_ascii_graphic() {
+        true => char::from(byte).to_string(),
+        false => format!("={byte:02X}"),
+    };
+    let escaped = String::from_iter(filled.bytes().map(escape));
+    let decoded = decode(&format!("{opening}{escaped}?="))?;
+    Some((opening.len() + filled.len() + "?=".len(), decoded))
+}
+
+fn decode(word: &str) -> Option<String> {
+    let line = format!("Subject: {word}");
+    let (header, _) = mailparse::parse_header(line.as_bytes()).ok()?;
+    Some(header.get_value()).filter(|text| text != word)
+}
+
 /// Decodes the RFC 2047 encoded words that the author wrote in `source`. Encoded words that come from template values stay
 /// literal.
 pub(super) fn decode_authored(subject: &str, source: &str) -> String {
-    let decode = |word: &str| {
-        let line = format!("Subject: {word}");
-        let (header, _) = mailparse::parse_header(line.as_bytes()).ok()?;
-        Some(header.get_value()).filter(|text| text != word)
-    };
-    let (mut text, mut follows_encoded) = (String::new(), false);
-    for (index, word) in subject.split(' ').enumerate() {
-        let is_authored = index < AUTHORED_WORDS
-            && word.len() <= LINE_BYTES
-            && word.contains("=?")
-            && source.contains(word);
-        let decoded = if is_authored { decode(word) } else { None };
-        // The space between two encoded words is not part of the text.
-        if index > 0 && !(follows_encoded && decoded.is_some()) {
-            text.push(' ');
+    let found = OPENING.captures_iter(source).take(AUTHORED_WORDS);
+    let openings = Vec::from_iter(found.filter_map(|found| found.get(1)));
+    let (mut text, mut rest, mut follows_encoded) = (String::new(), subject, false);
+    for _ in 0..AUTHORED_WORDS {
+        if !rest.contains("=?") {
+            break;
         }
-        text.push_str(decoded.as_deref().unwrap_or(word));
+        let (space, next) = rest.split_at(usize::from(rest.starts_with(' ')));
+        let word = next.split(' ').next().unwrap_or_default();
+        let decoded = if word.len() <= LINE_BYTES && word.contains("=?") && source.contains(word) {
+            decode(word).map(|decoded| (word.len(), decoded))
+        } else {
+            None
+        };
+        let filled = || {
+            openings
+                .iter()
+                .find_map(|one| decode_filled(next, one.as_str()))
+        };
+        let decoded = decoded.or_else(filled);
+        // The space between two encoded words is not part of the text.
+        if !(follows_encoded && decoded.is_some()) {
+            text.push_str(space);
+        }
         follows_encoded = decoded.is_some();
+        let (length, shown) = decoded.unwrap_or_else(|| (word.len(), word.to_owned()));
+        text.push_str(&shown);
+        rest = &next[length..];
     }
-    text
+    text + rest
 }
 
 /// Builds the `Subject` header. lettre does not encode ASCII, so mail clients would decode a literal `=?utf-8?q?hidden?=` in a
@@ -71,4 +111,24 @@ pub(super) fn subject_header(subject: &str) -> HeaderValue {
     }
     let name = HeaderName::new_from_ascii_str("Subject");
     HeaderValue::dangerous_new_pre_encoded(name, subject.to_owned(), words.join("\r\n "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_encoded_word_may_contain_a_placeholder() {
+        for (source, value, expected) in [
+            ("=?UTF-8?Q?F=C3=BCr_{{ x }}?=", "Ann", "Für Ann"),
+            ("a =?utf-8?q?{{ x }}=21?= b", "Zoë Li", "a Zoë Li! b"),
+            ("=?utf-8?q?a?= =?iso-8859-1?q?=FC{{ x }}?=", "b", "aüb"),
+            ("=?utf-8?B?{{ x }}?=", "Wm/Dqw==", "Zoë"),
+            ("=?utf-8?q?a?= {{ x }}", "=?utf-8?q?b?=", "a =?utf-8?q?b?="),
+            (" a  {{ x }} ", "=?", " a  =? "),
+        ] {
+            let subject = source.replace("{{ x }}", value);
+            assert_eq!(decode_authored(&subject, source), expected);
+        }
+    }
 }
