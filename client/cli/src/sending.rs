@@ -160,13 +160,18 @@ async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Re
         status = client.sending_status(scope.get(), false).await?;
     }
     let after = client.sending_status(scope.get(), true).await?;
-    print(&after, output);
+    print_remaining(&after, output);
+    Ok(())
+}
+
+/// A partial count is only a warning, because it can also mean that counting timed out after a complete discard.
+fn print_remaining(after: &SendingStatus, output: &mut Output) {
+    print(after, output);
     if after.partial {
         output.talk(format_args!(
             "warning: some customers could not be checked, so their messages may still be waiting"
         ));
     }
-    Ok(())
 }
 
 fn total(status: &SendingStatus) -> u64 {
@@ -266,4 +271,22 @@ fn to_json(status: &SendingStatus) -> Value {
         "pauses": Value::from_iter(pauses), "waiting": total(status), "by_journey": Value::from_iter(rows),
         "in_flight": status.in_flight, "partial": status.partial, "unconfirmed_shards": status.unconfirmed_shards,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_discard_warns_only_if_some_customers_were_not_checked() {
+        for partial in [false, true] {
+            let (mut output, captured) = Output::captured();
+            let status = SendingStatus {
+                partial,
+                ..SendingStatus::default()
+            };
+            print_remaining(&status, &mut output);
+            assert_eq!(captured.talk().contains("may still be waiting"), partial);
+        }
+    }
 }
