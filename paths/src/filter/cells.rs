@@ -283,14 +283,15 @@ impl Cell {
                 axes.iter()
                     .all(|(axis, matches)| matches(axis.code(case, counted.located_by)))
             };
+            let mut waited = 0;
             let mut events = counter
                 .events(case)
-                .filter(is_here)
                 .filter(|counted| match metric {
                     Metric::Ended | Metric::Dropped => counted.event + 1 == case.times.len(),
-                    Metric::Wait => counted.wait.is_some(),
+                    Metric::Wait => counter.wait(case, counted.event, &mut waited).is_some(),
                     _ => true,
-                });
+                })
+                .filter(is_here);
             if !is_amount {
                 return events.map(|counted| (counted.located_by, None)).collect();
             }

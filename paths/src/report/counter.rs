@@ -34,8 +34,6 @@ pub(crate) struct Counted {
     pub event: usize,
     /// The position of the event that decides its row and column. Without `after`, it is the event itself.
     pub located_by: usize,
-    /// The time until the next activity. Of several repeats that are merged, only the first that counts has one.
-    pub wait: Option<i64>,
 }
 
 /// How far a case has been searched for the events in `after`, and the last one found.
@@ -43,8 +41,6 @@ pub(crate) struct Counted {
 struct Search {
     next: usize,
     found: Option<usize>,
-    /// The position at which the last wait ended.
-    waited: usize,
 }
 
 impl Counter {
@@ -98,6 +94,17 @@ impl Counter {
         (0..event).rfind(differs).map_or(0, |before| before + 1)..end
     }
 
+    /// The time until the next activity. Of several repeats that are merged, only the first that counts has one, so pass all
+    /// of a case's counted events in order. `waited` starts at 0 and tracks the position at which the last wait ended.
+    pub fn wait(&self, case: &Case<'_>, event: usize, waited: &mut usize) -> Option<i64> {
+        if event < *waited {
+            return None;
+        }
+        let stay = self.stay(case, event);
+        *waited = stay.end;
+        Some(*case.times.get(stay.end)? - case.times[stay.start])
+    }
+
     /// The time from a case's first activity to its last.
     pub fn duration(&self, case: &Case<'_>) -> i64 {
         case.times[self.stay(case, case.times.len() - 1).start] - case.times[0]
@@ -120,20 +127,7 @@ impl Counter {
             }
         };
         let passes = self.tests.iter().all(|test| test.holds(case, located_by));
-        let mut wait = None;
-        if passes && event >= search.waited {
-            let stay = self.stay(case, event);
-            search.waited = stay.end;
-            wait = case
-                .times
-                .get(stay.end)
-                .map(|next| next - case.times[stay.start]);
-        }
-        passes.then_some(Counted {
-            event,
-            located_by,
-            wait,
-        })
+        passes.then_some(Counted { event, located_by })
     }
 
     /// The events that count, in order.

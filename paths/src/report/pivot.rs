@@ -151,14 +151,16 @@ impl Grid {
                 duration: timings.then(|| counter.duration(case)),
             };
             if per_event {
+                let mut waited = 0;
                 for counted in events {
                     let (row, column) = place(case, counted.located_by);
                     let is_last = counted.event + 1 == case.times.len();
                     grid.update((row, column), |cell| cell.add(&facts, 1, is_last));
-                    let index = grid.index(row, column);
-                    grid.cells[index]
-                        .waits
-                        .extend(counted.wait.filter(|_| timings));
+                    if timings {
+                        let index = grid.index(row, column);
+                        let wait = counter.wait(case, counted.event, &mut waited);
+                        grid.cells[index].waits.extend(wait);
+                    }
                 }
             } else {
                 grid.update(place(case, 0), |cell| {
