@@ -107,6 +107,9 @@ pub(super) fn grouped_late(scope: Scope<'_>, asked: &Funnel) -> Result<u64, Repo
     let mode = asked.mode.unwrap_or(FunnelMode::Loose);
     let (mut walker, mut count) = (Walker::new(scope, asked, mode)?, 0);
     scope.each(|case| {
+        if walker.entries(case).all(|at| axis.code(case, at) != 0) {
+            return;
+        }
         let places = walker.walk(case, |_| true);
         let starts_unknown = places.first().is_some_and(|at| axis.code(case, *at) == 0);
         count += u64::from(starts_unknown && axis.code_of_steps(case, places, asked.split_at) != 0);
@@ -122,7 +125,8 @@ fn in_mode(
     let mut walker = Walker::new(scope, asked, mode)?;
     let zone = scope.query.zone();
     let axes = [asked.by.clone(), asked.over.map(By::Time)];
-    let axes = axes.map(|by| by.map(|by| Axis::new(scope, &by, &zone, query::Counts::Events)));
+    let [by, over] =
+        axes.map(|by| by.map(|by| Axis::new(scope, &by, &zone, query::Counts::Events)));
 
     let with_progress = match mode {
         FunnelMode::Window => shows_progress(scope, asked),
@@ -131,6 +135,8 @@ fn in_mode(
     let empty = Counts::new(asked.steps.len(), with_progress);
     let mut total = empty.clone();
     let mut durations = Vec::new();
+    let grouping = by.as_ref().filter(|axis| !axis.is_event_time());
+    let mut overall = Vec::new();
     // For each step, the times since the previous step and since the first.
     let mut waits = vec![[Vec::new(), Vec::new()]; asked.steps.len()];
     scope.each(|case| {
@@ -146,7 +152,10 @@ fn in_mode(
         if asked.histogram.is_some() && places.len() == asked.steps.len() {
             durations.push(case.times[places[step]] - case.times[first]);
         }
-        total.add(step, with_progress && walker.is_in_progress(case));
+        let group = grouping.map(|axis| axis.code_of_steps(case, places, asked.split_at));
+        let is_in_progress = with_progress && walker.is_in_progress(case);
+        total.add(step, is_in_progress);
+        overall.extend(group.map(|code| (code, step, is_in_progress)));
     });
     let mut found = types::Funnel {
         mode,
@@ -165,8 +174,8 @@ fn in_mode(
         walker,
         split_at: asked.split_at,
         empty,
+        overall,
     };
-    let [by, over] = axes;
     let over = over.map(|axis| splitter.side(axis, None));
     let by = by.map(|axis| splitter.side(axis, over.as_ref()));
     found.periods = over
@@ -230,6 +239,9 @@ struct Splitter<'a> {
     walker: Walker,
     split_at: query::SplitAt,
     empty: Counts,
+    /// Each case's best attempt overall: its group's code, its last step and whether it is in progress. Empty unless the
+    /// funnel is split by something other than event time.
+    overall: Vec<(i64, usize, bool)>,
 }
 
 impl Splitter<'_> {
@@ -267,8 +279,12 @@ impl Splitter<'_> {
             self.scope
                 .each(|case| tally.add_events(case, self.walker.entries(case), 0));
         } else {
-            for periods in std::iter::once(None).chain(periods.map(Some)) {
-                self.attempts(periods.as_slice(), |case, steps, _| {
+            for &(code, ..) in &self.overall {
+                number += 1;
+                tally.add(code, number);
+            }
+            if let Some(periods) = periods {
+                self.attempts(&[periods], |case, steps, _| {
                     number += 1;
                     tally.add(axis.code_of_steps(case, steps, split_at), number);
                 });
@@ -284,6 +300,14 @@ impl Splitter<'_> {
             .map(|(_, layout)| layout.entries.len())
             .product();
         let (mut counts, split_at) = (vec![self.empty.clone(); size], self.split_at);
+        if let [(axis, layout)] = sides
+            && !axis.is_event_time()
+        {
+            for &(code, step, is_in_progress) in &self.overall {
+                counts[layout.place(code)].add(step, is_in_progress);
+            }
+            return counts;
+        }
         self.attempts(sides, |case, steps, is_in_progress| {
             let at = position(sides, |axis| axis.code_of_steps(case, steps, split_at));
             counts[at].add(steps.len() - 1, is_in_progress);
