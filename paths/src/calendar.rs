@@ -138,11 +138,12 @@ fn offset(zone: &TimeZone, time: i64) -> i64 {
 }
 
 /// The month of a day, counted from January of year 0. Years are taken to start on 1 March, so that the leap day comes
-/// last, in eras of 400 years.
+/// last. This is Neri and Schneider's algorithm.
 fn month_of_day(day: i64) -> i64 {
-    let day = day + 719_468;
-    let (era, day) = (day.div_euclid(146_097), day.rem_euclid(146_097));
-    let year = (day - day / 1_460 + day / 36_524 - day / 146_096) / 365;
-    let day = day - (365 * year + year / 4 - year / 100);
-    (400 * era + year) * 12 + (5 * day + 2) / 153 + 2
+    // In quarters of a day, an average century lasts 146,097 and an average year within it 1,461.
+    let quarters = 4 * (day + 719_468) + 3;
+    let century = quarters.div_euclid(146_097);
+    let quarters = quarters.rem_euclid(146_097) as u32 | 3;
+    let (year, day) = (quarters / 1_461, quarters % 1_461 / 4);
+    1_200 * century + i64::from(12 * year + (5 * day + 2) / 153 + 2)
 }

@@ -104,7 +104,8 @@ impl Cases {
         (name, self.heads[at].key, self.heads[at].path)
     }
 
-    #[inline]
+    // Inlining lets each pass over a log skip the fields that it does not use.
+    #[inline(always)]
     pub fn row(&self, at: usize) -> Row<'_> {
         let head = &self.heads[at];
         let events = self.span(at, |head| head.events_end);
