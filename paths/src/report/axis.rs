@@ -157,8 +157,8 @@ pub(super) struct Tally<'a> {
     axis: &'a Axis,
     /// On a time axis, the first and last period.
     range: Option<(i64, i64)>,
-    /// Otherwise, each code's number of cases and the last case that had it.
-    cases: Vec<(u32, u32)>,
+    /// Otherwise, each code's number of cases, the last case that had it, and how often it was added.
+    cases: Vec<(u32, u32, u64)>,
     /// Each code's rank, if something matters more than its number of cases.
     pub scores: HashMap<usize, i128>,
 }
@@ -182,10 +182,17 @@ impl<'a> Tally<'a> {
         }
         let code = code as usize;
         if code >= self.cases.len() {
-            self.cases.resize(code + 1, (0, 0));
+            self.cases.resize(code + 1, (0, 0, 0));
         }
-        let (cases, last) = &mut self.cases[code];
+        let (cases, last, times) = &mut self.cases[code];
+        *times += 1;
         *cases += u32::from(std::mem::replace(last, case) != case);
+    }
+
+    /// Ranks the codes by their number of events. Only an axis that is per event has seen them all.
+    pub fn rank_by_events(&mut self) {
+        let times = self.cases.iter().map(|(.., times)| i128::from(*times));
+        self.scores = times.enumerate().filter(|(_, times)| *times > 0).collect();
     }
 
     /// The codes that occur, in ascending order, unless the axis has an order of its own.

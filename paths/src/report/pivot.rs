@@ -283,7 +283,9 @@ fn layout(
             number,
         );
     });
-    if let Some((rank, codes)) = rank.zip(tally.unordered()) {
+    if axis.is_per_event() && rank.is_some_and(|rank| rank.metric == Metric::Times) {
+        tally.rank_by_events();
+    } else if let Some((rank, codes)) = rank.zip(tally.unordered()) {
         let measure = rank.measure.clone().or_else(|| scope.query.measure.clone());
         let query = Query {
             measure,

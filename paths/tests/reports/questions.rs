@@ -87,6 +87,23 @@ fn the_largest_sum_is_listed_however_few_bought_it() {
 }
 
 #[test]
+fn ranking_by_events_counts_every_event_of_a_customer() {
+    let log = log("
+        ann visit 01-01
+        ann visit 01-02
+        ann visit 01-03
+        bob paid 01-01
+        cy paid 01-01");
+    for by in ["activity", "first"] {
+        for (metric, top) in [("times", "visit"), ("cases", "paid")] {
+            let pivot = json!({ "rows": by, "rank": { "metric": metric } });
+            let found = make("pivot", &log, json!({ "pivot": pivot }));
+            assert_eq!(found["rows"][0]["key"], top, "{pivot}");
+        }
+    }
+}
+
+#[test]
 fn every_purchase_is_attributed_and_rows_show_what_they_added() {
     let log = log("
         ann visit 01-01 source=ads
