@@ -25,6 +25,7 @@ pub mod stream_index;
 mod tests;
 #[cfg(test)]
 mod transfer_tests;
+mod unmatched;
 pub mod verify;
 pub mod waiting;
 
@@ -33,6 +34,7 @@ use sojourn_journey::time::{Span, Time};
 pub use engine::Memory;
 pub use fault::Damaged;
 pub use store::Store;
+pub use unmatched::UnmatchedRows;
 pub use waiting::{Note, Receipts, RunKey, Waiting};
 #[doc(hidden)] // the names in earlier releases
 pub use {receive as take, send as give};

@@ -130,7 +130,7 @@ impl Store {
                 if signals.is_empty() {
                     batch.remove(&self.unmatched, key);
                 } else {
-                    batch.insert(&self.unmatched, key, join_unmatched(at, signals.iter()));
+                    batch.insert(&self.unmatched, key, join_unmatched(at, signals));
                 }
                 self.faults.writing(DOING, || batch.commit())
             },

@@ -11,7 +11,7 @@ use super::engine;
 use super::fault::Damaged;
 use super::store::{Store, be32, be64};
 use super::waiting::{Batch, RecordPosition, RunKey};
-use bytes::{BufMut, Bytes};
+use bytes::{Buf, BufMut, Bytes};
 use prost::Message;
 use sojourn_journey::time::{Span, Time};
 use sojourn_proto::stored;
@@ -49,10 +49,14 @@ impl Store {
             }
         }
         let new = taken.unmatched.partition_point(|n| n.index <= has);
-        for notes in taken.unmatched[new..].chunks(UNMATCHED_TOGETHER) {
-            let Some(first) = notes.first() else { continue };
-            let key = unmatched_key(shard, (first.index, first.sub));
-            let value = join_unmatched(at, notes.iter().map(|n| &n.bytes));
+        let mut rows = taken.unmatched[new..]
+            .iter()
+            .flat_map(|n| n.rows().map(move |row| ((n.index, n.sub), row)))
+            .peekable();
+        while let Some(&(first, _)) = rows.peek() {
+            let key = unmatched_key(shard, first);
+            let some = rows.by_ref().take(UNMATCHED_TOGETHER);
+            let value = join_unmatched(at, some.map(|(_, row)| row).collect());
             batch.insert(&self.unmatched, key, value);
         }
     }
@@ -229,19 +233,16 @@ impl Store {
 }
 
 /// Builds a value from the format byte, the newest signal's time, and the encoded signals as repeated field 1.
-pub(super) fn join_unmatched<'a>(
-    at: i64,
-    signals: impl Iterator<Item = &'a Bytes> + Clone,
-) -> Vec<u8> {
+pub(super) fn join_unmatched(at: i64, signals: Vec<impl Buf>) -> Vec<u8> {
     use prost::encoding::{WireType, encode_key, encode_varint};
-    let bytes: usize = signals.clone().map(|s| s.len() + 6).sum();
+    let bytes: usize = signals.iter().map(|s| s.remaining() + 6).sum();
     let mut out = Vec::with_capacity(9 + bytes);
     out.push(FORMAT);
     out.put_i64(at);
     for signal in signals {
         encode_key(1, WireType::LengthDelimited, &mut out);
-        encode_varint(signal.len() as u64, &mut out);
-        out.extend_from_slice(signal);
+        encode_varint(signal.remaining() as u64, &mut out);
+        out.put(signal);
     }
     out
 }

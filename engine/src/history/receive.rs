@@ -256,7 +256,7 @@ impl Store {
             let signals: Vec<(RecordPosition, &Bytes)> = signals.collect();
             if let Some((first, _)) = signals.first() {
                 let key = unmatched_key(shard, *first);
-                let value = join_unmatched(some.at, signals.iter().map(|(_, s)| *s));
+                let value = join_unmatched(some.at, signals.iter().map(|(_, s)| &s[..]).collect());
                 batch.insert(&self.unmatched, key, value);
             }
         }

@@ -2,9 +2,9 @@
 
 use super::receive::HistoryCheck;
 use super::store::Store;
-use super::waiting::{Note, Waiting};
+use super::unmatched::UnmatchedRows;
+use super::waiting::Waiting;
 use super::{Record, day_of};
-use prost::Message;
 use sojourn_cluster::HistoryPieces;
 use sojourn_proto::stored;
 use std::ops::RangeInclusive;
@@ -188,24 +188,21 @@ fn a_transfer_keeps_the_unmatched_signals_of_one_decision_together() {
     let (giver, taker) = (dir.path().join("giver"), dir.path().join("taker"));
     let (giver, taker) = (open(&giver), open(&taker));
     let mut waiting = Waiting::default();
-    let mut note = |index: u64, run: u32| {
-        let signal = stored::UnmatchedSignal {
-            index,
-            run,
-            ..stored::UnmatchedSignal::default()
-        };
-        waiting.unmatched(Note {
-            index,
-            sub: 0,
-            bytes: signal.encode_to_vec().into(),
-        });
+    let mut note = |index: u64, runs: &[u64]| {
+        waiting.unmatched(UnmatchedRows::new(
+            (index, 0),
+            runs,
+            |out| out.varint(1, index),
+            |out, run| out.varint(8, *run),
+            |_| {},
+        ));
     };
     // The 90 unmatched signals of one decision straddle the limit of 512 per stored value.
     for index in 1..=500 {
-        note(index, 0);
+        note(index, &[0]);
     }
-    (0..90).for_each(|run| note(501, run));
-    note(502, 0);
+    note(501, &Vec::from_iter(0..90));
+    note(502, &[0]);
     write(&giver, SHARD, &mut waiting, 502);
     for has in [0, 300, 500] {
         taker.forget_shard(SHARD).expect("it is forgotten");

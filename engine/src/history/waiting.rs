@@ -1,10 +1,10 @@
 //! History that is buffered in memory until the next checkpoint.
 
-use super::Record;
 use super::stream_index::StreamPosition;
+use super::{Record, UnmatchedRows};
 use crate::expiry::Trim;
 use crate::hashing::HashMap;
-use bytes::Bytes;
+use bytes::{Buf, Bytes};
 use sojourn_journey::time::Time;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -42,7 +42,7 @@ pub struct Batch {
     /// Evicted customers by hash; `None` if they have been reloaded.
     pub evicted: BTreeMap<u64, Option<Arc<[u8]>>>,
     /// Signals that matched no transition, in log order.
-    pub unmatched: Vec<Note>,
+    pub unmatched: Vec<UnmatchedRows>,
     /// The times of the decisions that event streams read, by workspace hash and position.
     streamed: BTreeMap<(u64, StreamPosition), Time>,
     /// The log index of each erasure, by customer hash. Earlier history is hidden until it has been deleted.
@@ -159,9 +159,9 @@ impl Waiting {
     }
 
     /// Adds a signal that matched no transition.
-    pub fn unmatched(&mut self, note: Note) {
-        self.now.bytes += note.bytes.len() as u64 + RECORD_OVERHEAD;
-        self.now.unmatched.push(note);
+    pub fn unmatched(&mut self, rows: UnmatchedRows) {
+        self.now.bytes += rows.bytes + RECORD_OVERHEAD;
+        self.now.unmatched.push(rows);
     }
 
     /// The buffered bytes, including those of an unfinished checkpoint.
@@ -254,12 +254,18 @@ impl Waiting {
             batch.unmatched[..older].iter().rev()
         });
         let mut found: Vec<Note> = Vec::new();
-        for note in all {
+        for rows in all {
+            let (index, sub) = (rows.index, rows.sub);
             let last = found.last().map(|n| (n.index, n.sub));
-            if found.len() >= at_most && last != Some((note.index, note.sub)) {
+            if found.len() >= at_most && last != Some((index, sub)) {
                 break;
             }
-            found.push(note.clone());
+            let start = found.len();
+            for mut row in rows.rows() {
+                let bytes = row.copy_to_bytes(row.remaining());
+                found.push(Note { index, sub, bytes });
+            }
+            found[start..].reverse();
         }
         found
     }

@@ -1,17 +1,12 @@
-//! Writes a decision's rows for the list of unmatched signals. One signal can have a row for each of its customer's
-//! executions, so the fields that they share are encoded once.
+//! Writes a decision's rows for the list of unmatched signals.
 
 use crate::convert::linking::origin_to;
-use crate::history::{Note, Waiting};
+use crate::history::{UnmatchedRows, Waiting};
 use crate::shard::decision::Decision;
 use crate::wire::Writer;
-use bytes::Bytes;
 use sojourn_journey::execution::Execution;
 use sojourn_proto::stored::cause::Cause;
 use std::sync::Arc;
-
-/// Most rows fit in this many bytes.
-const USUAL_BYTES: usize = 256;
 
 /// A signal that reached an execution but matched no transition.
 pub(super) struct Unmatched<'a> {
@@ -28,56 +23,53 @@ pub(super) fn note(
     (index, sub): (u64, u32),
     rows: &[Unmatched<'_>],
 ) {
-    if rows.is_empty() {
-        return;
-    }
-    let encode_signal = |id: &str, source: &str| {
-        let mut out = Writer::with_capacity(USUAL_BYTES);
-        out.varint(11, decision.at.0.cast_unsigned());
-        out.varint(12, decision.occurred.0.cast_unsigned());
-        out.bytes(13, id.as_bytes());
-        out.bytes(14, source.as_bytes());
-        out.finish()
+    let are_alike = |a: &Unmatched<'_>, b: &Unmatched<'_>| {
+        a.kind == b.kind && a.waited == b.waited && a.execution.origin == b.execution.origin
     };
-    let cause = match &decision.cause {
-        Cause::Signal(signal) => encode_signal(&signal.id, &signal.source),
-        _ => encode_signal("", ""),
-    };
-    let mut out = Writer::with_capacity(USUAL_BYTES);
-    out.varint(1, index);
-    out.varint(2, sub.into());
-    out.bytes(3, decision.workspace.as_bytes());
-    out.nested(4, |out| {
-        out.bytes(1, decision.customer.name.as_bytes());
-        out.bytes(2, decision.customer.value.as_bytes());
-    });
-    let shared = out.buffer().len();
-    for Unmatched {
-        kind,
-        execution,
-        waited,
-    } in rows
-    {
-        out.buffer().truncate(shared);
-        out.bytes(5, kind.as_bytes());
-        out.bytes(6, execution.journey.as_bytes());
-        if let Some(instance) = &execution.instance {
-            out.present_bytes(7, instance.as_bytes());
-        }
-        out.varint(8, execution.run.into());
-        out.varint(9, execution.version.into());
-        out.bytes(10, execution.visit.stage.as_bytes());
-        let waited = waited
-            .as_ref()
-            .map(|(id, source)| encode_signal(id, source));
-        out.buffer()
-            .extend_from_slice(waited.as_ref().unwrap_or(&cause));
-        if let Some(origin) = origin_to(execution.origin.as_deref()) {
-            out.message(15, &origin);
-        }
-        let bytes = Bytes::copy_from_slice(out.buffer());
-        history.unmatched(Note { index, sub, bytes });
+    for rows in rows.chunk_by(are_alike) {
+        let first = &rows[0];
+        let (id, source) = match (&first.waited, &decision.cause) {
+            (Some((id, source)), _) => (id.as_str(), source.as_str()),
+            (None, Cause::Signal(signal)) => (signal.id.as_str(), signal.source.as_str()),
+            (None, _) => ("", ""),
+        };
+        let head = |out: &mut Writer| {
+            out.varint(1, index);
+            out.varint(2, sub.into());
+            out.bytes(3, decision.workspace.as_bytes());
+            out.nested(4, |out| {
+                out.bytes(1, decision.customer.name.as_bytes());
+                out.bytes(2, decision.customer.value.as_bytes());
+            });
+            out.bytes(5, first.kind.as_bytes());
+        };
+        let tail = |out: &mut Writer| {
+            out.varint(11, decision.at.0.cast_unsigned());
+            out.varint(12, decision.occurred.0.cast_unsigned());
+            out.bytes(13, id.as_bytes());
+            out.bytes(14, source.as_bytes());
+            if let Some(origin) = origin_to(first.execution.origin.as_deref()) {
+                out.message(15, &origin);
+            }
+        };
+        history.unmatched(UnmatchedRows::new(
+            (index, sub),
+            rows,
+            head,
+            write_execution,
+            tail,
+        ));
     }
+}
+
+fn write_execution(out: &mut Writer, Unmatched { execution, .. }: &Unmatched<'_>) {
+    out.bytes(6, execution.journey.as_bytes());
+    if let Some(instance) = &execution.instance {
+        out.present_bytes(7, instance.as_bytes());
+    }
+    out.varint(8, execution.run.into());
+    out.varint(9, execution.version.into());
+    out.bytes(10, execution.visit.stage.as_bytes());
 }
 
 #[cfg(test)]
@@ -129,7 +121,10 @@ mod tests {
             waited: Some(("s1".into(), "web".into())),
         };
         let mut history = Waiting::default();
-        note(&mut history, &decision, (300, 4), &[row(), row()]);
+        let mut rows = [row(), row(), row()];
+        Arc::make_mut(&mut rows[1].execution).run = 7;
+        Arc::make_mut(&mut rows[2].execution).origin = None;
+        note(&mut history, &decision, (300, 4), &rows);
 
         let expected = stored::UnmatchedSignal {
             index: 300,
@@ -153,6 +148,12 @@ mod tests {
         };
         let written = history.unmatched_before((301, 0), 10);
         let written = Vec::from_iter(written.iter().map(|row| row.bytes.to_vec()));
-        assert_eq!(written, vec![expected.encode_to_vec(); 2]);
+        let mut newest_first = vec![expected; 3];
+        newest_first[0].origin = None;
+        newest_first[1].run = 7;
+        assert_eq!(
+            written,
+            Vec::from_iter(newest_first.iter().map(Message::encode_to_vec))
+        );
     }
 }
