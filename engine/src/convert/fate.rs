@@ -1,8 +1,10 @@
 //! Converts a [`Fate`]: the effect that a signal had on one execution.
 
 use sojourn_journey::receipt::Fate;
+use sojourn_journey::turn::BareFate;
 use sojourn_proto::v1;
 
+#[inline]
 pub fn fate_to(fate: Fate) -> v1::Fate {
     use v1::fate as w;
     let fate = match fate {
@@ -23,10 +25,10 @@ pub fn fate_to(fate: Fate) -> v1::Fate {
 
 /// Reads the stored result of a signal that caused no events: it was refused or held, or the
 /// execution had ended.
-pub fn bare_fate_from(fate: v1::Fate) -> Fate {
+pub fn bare_fate_from(fate: v1::Fate) -> BareFate {
     match fate.fate {
-        Some(v1::fate::Fate::Refused(v1::fate::Refused { reason })) => Fate::Refused { reason },
-        Some(v1::fate::Fate::Held(_)) => Fate::Held,
-        _ => Fate::Ended,
+        Some(v1::fate::Fate::Refused(v1::fate::Refused { reason })) => BareFate::Refused(reason),
+        Some(v1::fate::Fate::Held(_)) => BareFate::Held,
+        _ => BareFate::Ended,
     }
 }

@@ -7,6 +7,7 @@ use crate::convert::value::identifier_to;
 use crate::request::Input;
 use bytes::Bytes;
 use sojourn_proto::{stored, v1};
+use std::sync::Arc;
 
 /// The note on a duplicate whose content differs from the original's.
 pub const REUSED_ID: &str =
@@ -14,6 +15,32 @@ pub const REUSED_ID: &str =
 
 /// The receipt of an applied decision.
 pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
+    let parts = decision.parts.iter();
+    let parts = parts.map(|p| v1::ReceiptPart {
+        journey: p.journey.clone(),
+        ..unnamed_part(decision, p)
+    });
+    with_parts(decision, shard, index, parts.collect())
+}
+
+/// Like [`of`], but moves the journeys' names into the receipt if nothing else holds the decision.
+pub(super) fn from_owned(mut decision: Arc<Decision>, shard: u16, index: u64) -> v1::Receipt {
+    let Some(decision) = Arc::get_mut(&mut decision) else {
+        return of(&decision, shard, index);
+    };
+    let mut parts = Vec::from_iter(decision.parts.iter().map(|p| unnamed_part(decision, p)));
+    for (to, from) in parts.iter_mut().zip(&mut decision.parts) {
+        to.journey = std::mem::take(&mut from.journey);
+    }
+    with_parts(decision, shard, index, parts)
+}
+
+fn with_parts(
+    decision: &Decision,
+    shard: u16,
+    index: u64,
+    parts: Vec<v1::ReceiptPart>,
+) -> v1::Receipt {
     let (signal_id, source) = match &decision.cause {
         stored::cause::Cause::Signal(s) => (s.id.clone(), s.source.clone()),
         stored::cause::Cause::Command(c) => (c.id.clone(), String::new()),
@@ -35,7 +62,7 @@ pub fn of(decision: &Decision, shard: u16, index: u64) -> v1::Receipt {
         duplicate: false,
         content_differs: false,
         time_ahead: decision.time_ahead,
-        parts: decision.parts.iter().map(|p| part(decision, p)).collect(),
+        parts,
         notes: decision.notes.clone(),
     }
 }
@@ -68,7 +95,7 @@ fn is_signal(decision: &Decision) -> bool {
     matches!(decision.cause, stored::cause::Cause::Signal(_))
 }
 
-fn part(decision: &Decision, part: &DecisionPart) -> v1::ReceiptPart {
+fn unnamed_part(decision: &Decision, part: &DecisionPart) -> v1::ReceiptPart {
     let execution = if part.run == 0 {
         String::new()
     } else {
@@ -76,7 +103,7 @@ fn part(decision: &Decision, part: &DecisionPart) -> v1::ReceiptPart {
     };
     v1::ReceiptPart {
         execution,
-        journey: part.journey.clone(),
+        journey: String::new(),
         instance: part.instance.clone().unwrap_or_default(),
         run: part.origin.as_ref().map_or(part.run, |origin| origin.run),
         fate: Some(fate_to(part.fate())),

@@ -15,7 +15,7 @@ mod execution;
 mod input;
 mod replay;
 
-pub use changes::{Changes, DecisionPart, InOrder, Outcome};
+pub use changes::{BareFate, Changes, DecisionPart, InOrder, Outcome};
 pub use context::{Context, Fetched, Need, Record, Reservation};
 pub use execution::{Decided, MigrationTarget, Question, decide};
 pub use input::{Delivery, ExecutionKey, Input};

@@ -2,15 +2,16 @@
 
 /// The text of an ID, built on the stack. It has room for four numbers and their separators.
 #[derive(Clone, Copy)]
+#[repr(C)]
 pub struct IdText {
-    bytes: [u8; 84],
+    bytes: [u8; 96],
     len: usize,
 }
 
 impl Default for IdText {
     fn default() -> IdText {
         IdText {
-            bytes: [0; 84],
+            bytes: [0; 96],
             len: 0,
         }
     }
@@ -46,7 +47,9 @@ impl IdText {
 
     /// The text so far.
     pub fn as_str(&self) -> &str {
-        std::str::from_utf8(&self.bytes[..self.len]).unwrap_or_default()
+        // The check reads 16 aligned bytes at a time, so it is quicker without a remainder.
+        let blocks = &self.bytes[..self.len.next_multiple_of(16)];
+        std::str::from_utf8(blocks).map_or("", |text| &text[..self.len])
     }
 }
 

@@ -122,17 +122,27 @@ impl Metrics {
         if receipt.no_match {
             return count(&self.common.no_match, "no_match");
         }
+        // A receipt can have dozens of these, and each increment is an atomic operation.
+        let (mut unmatched, mut ended) = (0, 0);
         for part in &receipt.parts {
             match part.fate.as_ref().and_then(|f| f.fate.as_ref()) {
                 Some(Fate::Moved(_)) => count(&self.common.moved, "moved"),
                 Some(Fate::Recorded(_)) => count(&self.common.recorded, "recorded"),
                 Some(Fate::Started(_)) => count(&self.common.started, "started"),
-                Some(Fate::Unmatched(_)) => count(&self.common.unmatched, "unmatched"),
-                Some(Fate::Ended(_)) => count(&self.common.ended, "ended"),
+                Some(Fate::Unmatched(_)) => unmatched += 1,
+                Some(Fate::Ended(_)) => ended += 1,
                 Some(Fate::Exited(_)) => look_up("exited").inc(),
                 Some(Fate::Refused(_)) => look_up("refused").inc(),
                 Some(Fate::Held(_)) => look_up("held").inc(),
                 None => look_up("unknown").inc(),
+            }
+        }
+        for (series, fate, parts) in [
+            (&self.common.unmatched, "unmatched", unmatched),
+            (&self.common.ended, "ended", ended),
+        ] {
+            if parts > 0 {
+                series.get_or_init(|| look_up(fate)).inc_by(parts);
             }
         }
     }

@@ -2,7 +2,7 @@
 //! levels deep and has a part for each of its customer's journeys.
 
 use super::Writer;
-use crate::v1::{Ack, ItemResult, Receipt, ReceiptPart, StreamResponse, item_result};
+use crate::v1::{Ack, ItemResult, Receipt, ReceiptPart, StreamResponse, fate, item_result};
 
 /// Most receipts fit in this many bytes, apart from their parts.
 const RECEIPT_BYTES: usize = 192;
@@ -92,26 +92,30 @@ fn write_part(out: &mut Writer, part: &ReceiptPart) {
     out.bytes(3, instance.as_bytes());
     out.varint(4, u64::from(*run));
     if let Some(fate) = fate {
-        out.message(5, fate);
+        // Most of a regular customer's parts have one of these two results.
+        out.nested(5, |out| match &fate.fate {
+            Some(fate::Fate::Unmatched(fate::Unmatched {})) => out.present_bytes(5, &[]),
+            Some(fate::Fate::Ended(fate::Ended {})) => out.present_bytes(6, &[]),
+            Some(other) => other.encode(out.buffer()),
+            None => {}
+        });
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::v1::{Fate, Identifier, ItemError, Position, fate};
+    use crate::v1::{Fate, Identifier, ItemError, Position};
     use prost::Message;
 
     #[test]
     fn acknowledgements_are_written_exactly_as_prost_writes_them() {
-        let part = ReceiptPart {
+        let part = |fate| ReceiptPart {
             execution: "e".into(),
             journey: "cart".into(),
             instance: "a".into(),
             run: 2,
-            fate: Some(Fate {
-                fate: Some(fate::Fate::Ended(fate::Ended {})),
-            }),
+            fate: Some(Fate { fate }),
         };
         let receipts = (0..200).map(|size| {
             item_result::Result::Receipt(Receipt {
@@ -129,7 +133,13 @@ mod tests {
                 duplicate: size == 2,
                 content_differs: size == 3,
                 time_ahead: size == 4,
-                parts: vec![part.clone(), ReceiptPart::default()],
+                parts: vec![
+                    part(Some(fate::Fate::Unmatched(fate::Unmatched {}))),
+                    part(Some(fate::Fate::Ended(fate::Ended {}))),
+                    part(Some(fate::Fate::Held(fate::Held {}))),
+                    part(None),
+                    ReceiptPart::default(),
+                ],
                 notes: vec!["a note".into(), String::new()],
             })
         });

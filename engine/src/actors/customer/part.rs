@@ -13,7 +13,7 @@ use sojourn_journey::decide::{Gate, Moment, PANICKED, skip};
 use sojourn_journey::event::{Event, EventKind};
 use sojourn_journey::execution::Execution;
 use sojourn_journey::plan::JourneyState;
-use sojourn_journey::receipt::Fate;
+use sojourn_journey::turn::BareFate;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -41,7 +41,7 @@ impl AwakeCustomer {
         let instance = key.instance.as_deref();
         let refused = |key: ExecutionKey, reason: String| {
             let run = if pending.is_some() { key.run } else { 0 };
-            DecisionPart::bare(key.journey, key.instance, run, &Fate::Refused { reason })
+            DecisionPart::bare(key.journey, key.instance, run, BareFate::Refused(reason))
         };
         let quarantined = self
             .known
@@ -58,7 +58,7 @@ impl AwakeCustomer {
         let Some(version) = version else {
             return Ok((refused(key, "it is not in memory".into()), None));
         };
-        let journey = context.workspace.journeys.get(&key.journey);
+        let journey = context.workspace.journey(&key.journey);
         let compiled =
             journey.and_then(|journey| journey.versions.get(&version)?.compiled.as_ref().ok());
         let (Some(journey), Some(compiled)) = (journey, compiled) else {

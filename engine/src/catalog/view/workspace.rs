@@ -1,7 +1,7 @@
 //! One workspace's part of a view, which answers the planner's questions about its journeys.
 
 use super::journeys::JourneyView;
-use crate::hashing::HashSet;
+use crate::hashing::{HashMap, HashSet};
 use crate::quota::Allowance;
 use sojourn_journey::activity::Watchers;
 use sojourn_journey::audience::Audiences;
@@ -21,6 +21,8 @@ use std::sync::Arc;
 pub struct WorkspaceView {
     /// Journeys by name.
     pub journeys: BTreeMap<String, Arc<JourneyView>>,
+    /// A hash index of `journeys`.
+    by_name: HashMap<String, Arc<JourneyView>>,
     /// Broadcasts by name. Their journeys are in `journeys`, marked as deleted.
     pub broadcasts: BTreeMap<String, Arc<stored::CatalogBroadcast>>,
     /// Audiences and date entries.
@@ -65,6 +67,11 @@ pub struct WorkspaceView {
 }
 
 impl WorkspaceView {
+    /// Finds a journey in constant time. A signal does this for each of its customer's executions.
+    pub fn journey(&self, name: &str) -> Option<&Arc<JourneyView>> {
+        self.by_name.get(name)
+    }
+
     /// The journeys that accept signals, but whose live version this build cannot compile.
     pub fn unreadable(&self) -> &[Arc<JourneyView>] {
         &self.unreadable
@@ -99,6 +106,7 @@ impl WorkspaceView {
             let types = compiled.entry.iter().flat_map(|rule| &rule.on);
             self.entry_types.extend(types.cloned());
         }
+        self.by_name.insert(name.clone(), journey.clone());
         let has_parallel_runs = journey
             .versions
             .values()

@@ -12,12 +12,15 @@ use crate::wire::Writer;
 use bytes::Bytes;
 use sojourn_journey::event::EventKind;
 use sojourn_journey::time::Time;
+use sojourn_journey::turn::BareFate;
 use sojourn_proto::stored::cause::Cause;
 
 /// Most decisions fit in this many bytes, apart from their parts, a signal's data and a returning customer.
 const USUAL_BYTES: usize = 336;
 /// Most parts fit in this many bytes.
 const PART_BYTES: usize = 48;
+/// The encoded `v1::Fate` of an execution that has ended.
+const ENDED: &[u8] = &[6 << 3 | 2, 0];
 
 impl Decision {
     pub fn encode(&self) -> Bytes {
@@ -117,8 +120,10 @@ fn write_part(out: &mut Writer, part: &DecisionPart, decided_at: Time) {
             _ => out.message(5, &event_to_stored(event)),
         }
     }
-    if let Some(fate) = fate {
-        out.message(6, &fate_to(fate.clone()));
+    match fate {
+        Some(BareFate::Ended) => out.present_bytes(6, ENDED),
+        Some(_) => out.message(6, &fate_to(part.fate())),
+        None => {}
     }
     if let Some(first) = events.first().filter(|first| first.at != decided_at) {
         out.present_varint(7, first.at.0.cast_unsigned());

@@ -189,20 +189,22 @@ impl Pending {
     }
 
     /// Answers everything that waits for a decision, which was applied or ignored. `record` is its encoding.
-    pub fn resolve(&self, shard: u16, decision: &Decision, record: &[u8], verdict: Verdict) {
+    pub fn resolve(&self, shard: u16, decision: Arc<Decision>, record: &[u8], verdict: Verdict) {
         let Some(waiter) = self.waiters.lock().remove(decision.id) else {
             return;
         };
         match verdict {
             Verdict::Applied { index, .. } => {
-                let receipt = receipt::of(decision, shard, index);
+                let content = decision.content;
+                let is_unchanged = (waiter.request.as_ref())
+                    .is_some_and(|request| receipt::records_unchanged(&decision, &request.input));
+                let receipt = receipt::from_owned(decision, shard, index);
                 for follower in waiter.followers {
-                    let differs = follower.content() != decision.content;
+                    let differs = follower.content() != content;
                     let again = receipt::duplicate(receipt.clone(), differs);
                     follower.reply(Reply::Receipt(again));
                 }
                 if let Some(request) = waiter.request {
-                    let is_unchanged = receipt::records_unchanged(decision, &request.input);
                     let record = is_unchanged.then_some(record);
                     request.reply_with_record(Reply::Receipt(receipt), record);
                 }

@@ -233,14 +233,14 @@ impl ShardMachine {
             let _ = actions.send(applied);
         }
         for ((decision, verdict), record) in verdicts.into_iter().zip(&entry.decisions) {
-            self.pending.resolve(self.shard, &decision, record, verdict);
             if matches!(verdict, Verdict::Applied { .. }) && self.watchers.receiver_count() > 0 {
                 let _ = self.watchers.send(WatchedDecision {
                     shard: self.shard,
                     index,
-                    decision,
+                    decision: decision.clone(),
                 });
             }
+            self.pending.resolve(self.shard, decision, record, verdict);
         }
     }
 

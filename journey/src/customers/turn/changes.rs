@@ -134,7 +134,15 @@ pub struct DecisionPart {
     pub origin: Option<Box<Origin>>,
     pub events: Vec<Event>,
     /// The result to report in the receipt when there are no events to derive it from, as for a refused entry.
-    pub fate: Option<Fate>,
+    pub fate: Option<BareFate>,
+}
+
+/// Why a part has no events.
+#[derive(Clone, Debug)]
+pub enum BareFate {
+    Ended,
+    Held,
+    Refused(String),
 }
 
 impl DecisionPart {
@@ -150,21 +158,32 @@ impl DecisionPart {
     }
 
     /// Creates a part with no events, which only reports `fate` in the receipt.
-    pub fn bare(journey: String, instance: Option<String>, run: u32, fate: &Fate) -> DecisionPart {
+    pub fn bare(
+        journey: String,
+        instance: Option<String>,
+        run: u32,
+        fate: BareFate,
+    ) -> DecisionPart {
         DecisionPart {
             journey,
             instance,
             run,
             origin: None,
             events: Vec::new(),
-            fate: Some(fate.clone()),
+            fate: Some(fate),
         }
     }
 
     /// The input's effect on this execution, as reported in the receipt.
+    #[inline]
     pub fn fate(&self) -> Fate {
         match &self.fate {
-            Some(known) => known.clone(),
+            Some(BareFate::Ended) => Fate::Ended,
+            Some(BareFate::Held) => Fate::Held,
+            Some(BareFate::Refused(reason)) => Fate::Refused {
+                reason: reason.clone(),
+            },
+            None if self.unmatched().is_some() => Fate::Unmatched,
             None => fate(&self.events),
         }
     }
@@ -180,7 +199,7 @@ impl DecisionPart {
     /// The reason why the input never reached the execution, if it was refused.
     pub fn refusal(&self) -> Option<&str> {
         match &self.fate {
-            Some(Fate::Refused { reason }) => Some(reason),
+            Some(BareFate::Refused(reason)) => Some(reason),
             _ => None,
         }
     }

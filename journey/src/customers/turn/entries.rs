@@ -1,6 +1,8 @@
 //! Queues entries while their journey is [paused](crate::waiting), and releases them once it is active.
 
-use super::{Changes, Context, DecisionPart, Input, Need, Outcome, Prepared, Purpose, Turn};
+use super::{
+    BareFate, Changes, Context, DecisionPart, Input, Need, Outcome, Prepared, Purpose, Turn,
+};
 use crate::audience::{Key, LATEST_NOTICE, notice_of};
 use crate::customer::Customer;
 use crate::decide::{Moment, after_backlog};
@@ -10,7 +12,6 @@ use crate::limits;
 use crate::notice::is_internal;
 use crate::owed::{first_overdue, next_timer};
 use crate::plan::{Instance, PlanPart, REFUSES_ENTRIES, instance_of, plan_journey};
-use crate::receipt::Fate;
 use crate::signal::Signal;
 use crate::time::Time;
 use crate::waiting::{EntryChange, Queue, Taken, Waiting, is_early, run_hash, unpaused_due};
@@ -106,7 +107,7 @@ pub(super) fn set_aside(
             if planned.iter().all(|part| part.journey() != journey) {
                 changes
                     .parts
-                    .push(DecisionPart::bare(journey, None, 0, &Fate::Held));
+                    .push(DecisionPart::bare(journey, None, 0, BareFate::Held));
             }
         } else if let Some(live) = live {
             let may_move = waiting.entry.is_none() || live.moves_on(&signal.kind);

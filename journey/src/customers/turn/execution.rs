@@ -1,8 +1,8 @@
 //! One execution's share of a turn: finds the run that an input is for, and decides its events.
 
 use super::{
-    Changes, Context, DecisionPart, ExecutionKey, Input, Need, Outcome, Prepared, Purpose, Turn,
-    entries,
+    BareFate, Changes, Context, DecisionPart, ExecutionKey, Input, Need, Outcome, Prepared,
+    Purpose, Turn, entries,
 };
 use crate::activity::Times;
 use crate::compiled::Compiled;
@@ -15,7 +15,6 @@ use crate::execution::Execution;
 use crate::feature::Feature;
 use crate::migration::{Filled, Versions};
 use crate::plan::PlanPart;
-use crate::receipt::Fate;
 use std::sync::Arc;
 
 /// A request for one execution to decide its events for the current input. [`decide`] answers it.
@@ -60,8 +59,8 @@ impl Question {
                 instance,
                 reason,
             } => {
-                let fate = Fate::Refused { reason };
-                known.push(DecisionPart::bare(journey, instance, 0, &fate));
+                let fate = BareFate::Refused(reason);
+                known.push(DecisionPart::bare(journey, instance, 0, fate));
                 return None;
             }
             PlanPart::Ended {
@@ -69,7 +68,7 @@ impl Question {
                 instance,
                 run,
             } => {
-                known.push(DecisionPart::bare(journey, instance, run, &Fate::Ended));
+                known.push(DecisionPart::bare(journey, instance, run, BareFate::Ended));
                 return None;
             }
         };
