@@ -15,6 +15,7 @@ use crate::error::CheckpointError;
 use crate::format::{self, Cover, Generation, Manifest};
 use crate::id::GroupId;
 use crate::machine::Cut;
+use std::cell::RefCell;
 
 /// Chunks are written this many at a time: sled's memory grows with the size of a batch.
 const BATCH_CHUNKS: usize = 16;
@@ -140,6 +141,11 @@ fn pack(packer: &mut zstd::bulk::Compressor<'_>, raw: &[u8]) -> Vec<u8> {
     stored
 }
 
+thread_local! {
+    /// Creating a decompressor executes `cpuid`, which takes longer on a virtual machine than decompressing a chunk.
+    static UNPACKER: RefCell<zstd::bulk::Decompressor<'static>> = RefCell::default();
+}
+
 /// Verifies a stored chunk's checksum and decompresses it.
 pub(crate) fn unpack(stored: &[u8]) -> Result<Vec<u8>, String> {
     let Some((sum, rest)) = stored.split_at_checked(4) else {
@@ -161,7 +167,8 @@ pub(crate) fn unpack(stored: &[u8]) -> Result<Vec<u8>, String> {
         .fold(0_usize, |n, b| n << 8 | usize::from(*b));
     let raw = match *how {
         0 => body.to_vec(),
-        PACKED if length <= MAX_CHUNK => zstd::bulk::decompress(body, length)
+        PACKED if length <= MAX_CHUNK => UNPACKER
+            .with_borrow_mut(|unpacker| unpacker.decompress(body, length))
             .map_err(|e| format!("cannot decompress a chunk: {e}"))?,
         PACKED => {
             return Err(format!(
