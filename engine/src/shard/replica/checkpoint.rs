@@ -11,6 +11,7 @@ use crate::history::{Keep, Store};
 use crate::shard::customer::Slot;
 use crate::shard::state::{ShardState, Shared};
 use crate::shard::traces::Traces;
+use bytes::Bytes;
 use prost::Message;
 use sojourn_cluster::Cut;
 use sojourn_journey::time::Time;
@@ -86,7 +87,7 @@ impl Cut for ShardCut {
         let today = crate::history::day_of(now.unwrap_or(last_at));
         let mark = stored::HistoryMark {
             up_to: self.index,
-            manifest: bytes::Bytes::copy_from_slice(manifest),
+            manifest: Bytes::copy_from_slice(manifest),
             meta: self.meta.clone(),
         };
         self.history
@@ -107,7 +108,7 @@ impl Cut for ShardCut {
                     let packed = slot.bytes();
                     bytes += packed.len() + 12;
                     chunk.hashes.push(hash);
-                    chunk.customers.push(bytes::Bytes::copy_from_slice(&packed));
+                    chunk.customers.push(Bytes::copy_from_slice(&packed));
                 }
                 Some((hash, None)) => {
                     bytes += 8;
@@ -177,31 +178,108 @@ pub fn read_meta(state: &mut ShardState, meta: stored::ShardMeta) -> Result<(), 
     Ok(())
 }
 
-/// Restores one chunk of a checkpoint.
-pub fn read_chunk(state: &mut ShardState, chunk: &[u8]) -> Result<(), Unreadable> {
-    let unreadable = |why: String| Unreadable {
+/// A [`stored::Chunk`] whose metadata is still encoded.
+#[derive(Clone, PartialEq, Message)]
+struct LazyChunk {
+    #[prost(bytes = "bytes", repeated, tag = "1")]
+    customers: Vec<Bytes>,
+    #[prost(fixed64, repeated, tag = "2")]
+    gone: Vec<u64>,
+    #[prost(bytes = "bytes", optional, tag = "3")]
+    meta: Option<Bytes>,
+    #[prost(fixed64, repeated, tag = "4")]
+    hashes: Vec<u64>,
+}
+
+/// A shard's state while it is read from a checkpoint.
+#[derive(Default)]
+pub struct Restoring {
+    state: ShardState,
+    /// Every delta ends with all of the shard's metadata, including months of hourly counts. Only the last copy is decoded.
+    meta: Option<Bytes>,
+}
+
+impl Restoring {
+    pub fn read_chunk(&mut self, chunk: &[u8]) -> Result<(), Unreadable> {
+        let Some((&FORMAT, rest)) = chunk.split_first() else {
+            let format = chunk.first();
+            return Err(unreadable(format!(
+                "format {format:?}, this version reads {FORMAT}"
+            )));
+        };
+        // Decoding from `Bytes` saves an allocation per customer.
+        let chunk = LazyChunk::decode(Bytes::copy_from_slice(rest))
+            .map_err(|e| unreadable(e.to_string()))?;
+        if chunk.hashes.len() != chunk.customers.len() {
+            return Err(unreadable("keys and values differ in number".into()));
+        }
+        for (hash, packed) in chunk.hashes.into_iter().zip(chunk.customers) {
+            self.state.put(hash, Slot::from_bytes(&packed)?);
+        }
+        for hash in chunk.gone {
+            let old = self.state.buckets.remove(&hash);
+            self.state.evicted -= u64::from(matches!(old, Some(Slot::Evicted(..))));
+        }
+        if chunk.meta.is_some() {
+            self.meta = chunk.meta;
+        }
+        Ok(())
+    }
+
+    pub fn finish(mut self) -> Result<ShardState, Unreadable> {
+        if let Some(meta) = self.meta.as_deref() {
+            let meta = stored::ShardMeta::decode(meta).map_err(|e| unreadable(e.to_string()))?;
+            read_meta(&mut self.state, meta)?;
+        }
+        Ok(self.state)
+    }
+}
+
+fn unreadable(why: String) -> Unreadable {
+    Unreadable {
         what: "a chunk of a checkpoint",
         why,
-    };
-    let Some((&FORMAT, rest)) = chunk.split_first() else {
-        let format = chunk.first();
-        return Err(unreadable(format!(
-            "format {format:?}, this version reads {FORMAT}"
-        )));
-    };
-    let chunk = stored::Chunk::decode(rest).map_err(|e| unreadable(e.to_string()))?;
-    if chunk.hashes.len() != chunk.customers.len() {
-        return Err(unreadable("keys and values differ in number".into()));
     }
-    for (hash, packed) in chunk.hashes.into_iter().zip(chunk.customers) {
-        state.put(hash, Slot::from_bytes(&packed)?);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn chunk(catalog: Option<u64>) -> Vec<u8> {
+        let meta = catalog.map(|catalog| stored::ShardMeta {
+            catalog,
+            ..Default::default()
+        });
+        let chunk = stored::Chunk {
+            meta,
+            ..Default::default()
+        };
+        [vec![FORMAT], chunk.encode_to_vec()].concat()
     }
-    for hash in chunk.gone {
-        let old = state.buckets.remove(&hash);
-        state.evicted -= u64::from(matches!(old, Some(Slot::Evicted(..))));
+
+    #[test]
+    fn the_last_metadata_is_restored() {
+        for last in [0, 9] {
+            let mut restoring = Restoring::default();
+            for catalog in [Some(7), None, Some(last), None] {
+                restoring.read_chunk(&chunk(catalog)).unwrap();
+            }
+            assert_eq!(restoring.finish().unwrap().catalog, last);
+        }
     }
-    if let Some(meta) = chunk.meta {
-        read_meta(state, meta)?;
+
+    #[test]
+    fn a_lazy_chunk_has_every_stored_field() {
+        let chunk = stored::Chunk {
+            customers: vec![Bytes::from_static(b"ada")],
+            gone: vec![1],
+            meta: Some(stored::ShardMeta::default()),
+            hashes: vec![2],
+        };
+        let encoded = chunk.encode_to_vec();
+        let lazy = LazyChunk::decode(encoded.as_slice()).unwrap();
+        assert_eq!(lazy.encode_to_vec(), encoded);
+        assert_eq!((lazy.gone, lazy.hashes), (chunk.gone, chunk.hashes));
     }
-    Ok(())
 }

@@ -6,7 +6,7 @@ use crate::backup::consent::shard_changes::{self, ShardJournal};
 use crate::erasure::tombstone;
 use crate::history::{Damaged, Keep, Store};
 use crate::shard::apply::apply;
-use crate::shard::checkpoint::{ShardCut, read_chunk};
+use crate::shard::checkpoint::{Restoring, ShardCut};
 use crate::shard::customer::{Slot, chain_of_packed};
 use crate::shard::decision::Decision;
 use crate::shard::env::ShardEnv;
@@ -64,7 +64,7 @@ pub struct ShardMachine {
     /// The term and node of the latest leader whose decisions have been applied.
     led: Mutex<(u64, u64)>,
     /// The state that is being restored. Reads use the previous state until it is complete.
-    restoring: Mutex<Option<ShardState>>,
+    restoring: Mutex<Option<Restoring>>,
     /// Whether this process has already loaded a state, so that any later state is a snapshot from another node.
     lives: AtomicBool,
 }
@@ -335,17 +335,18 @@ impl Machine for ShardMachine {
     }
 
     fn restore_begin(&self) {
-        *self.restoring.lock() = Some(ShardState::default());
+        *self.restoring.lock() = Some(Restoring::default());
     }
 
     fn restore_chunk(&self, chunk: &[u8]) -> Result<(), String> {
         let mut restoring = self.restoring.lock();
         let state = restoring.get_or_insert_default();
-        read_chunk(state, chunk).map_err(|e| e.to_string())
+        state.read_chunk(chunk).map_err(|e| e.to_string())
     }
 
     fn restore_end(&self, at: Option<Position>) -> Result<(), String> {
-        let mut state = self.restoring.lock().take().unwrap_or_default();
+        let restoring = self.restoring.lock().take().unwrap_or_default();
+        let mut state = restoring.finish().map_err(|e| e.to_string())?;
         let mark = self.history.mark(self.shard).map_err(|e| e.to_string())?;
         let up_to = mark.map_or(0, |m| m.up_to);
         if let Some(at) = at
