@@ -149,11 +149,14 @@ pub struct OpenReport {
     pub set_aside: Option<SetAside>,
 }
 
+/// An open log, and the torn writes that were truncated from it.
+pub type OpenLog = (Arc<dyn crate::log::LogStore>, Vec<TornTail>);
+
 /// Opens the production log on the given file system, which lets tests inject I/O faults.
 pub fn open_log<F: FileSystem + 'static>(
     cfg: &HostConfig,
     system: Arc<F>,
-) -> Result<(Arc<dyn crate::log::LogStore>, Vec<TornTail>), OpenError> {
+) -> Result<OpenLog, OpenError> {
     let (log, torn) = EngineLog::open(&cfg.dir.join("log"), &cfg.log_files, system)?;
     Ok((Arc::new(log), torn))
 }
@@ -256,12 +259,24 @@ impl Host {
         cfg: HostConfig,
         transport: Arc<dyn Transport>,
     ) -> Result<Host, OpenError> {
+        Host::open_with_log(cfg, None, transport).await
+    }
+
+    /// Like [`Host::open_among`], for a caller that may already have called [`open_log`].
+    pub async fn open_with_log(
+        cfg: HostConfig,
+        log: Option<OpenLog>,
+        transport: Arc<dyn Transport>,
+    ) -> Result<Host, OpenError> {
         cfg.check()?;
         let dir = cfg.dir.clone();
         let opened = tokio::task::spawn_blocking(move || {
             std::fs::create_dir_all(&cfg.dir)
                 .map_err(|e| OpenError::io("creating the data directory", &cfg.dir, e))?;
-            let (log, torn) = open_log(&cfg, Arc::new(DefaultFileSystem))?;
+            let (log, torn) = match log {
+                Some(log) => log,
+                None => open_log(&cfg, Arc::new(DefaultFileSystem))?,
+            };
             let (checkpoints, set_aside) = open_checkpoints(&cfg)?;
             Ok((
                 cfg,

@@ -45,7 +45,7 @@ pub use fitness::disk::{DiskWatch, RunningWrite};
 pub use group::{
     Export, Group, HeldCheckpoint, MemberError, Members, Proposed, Role, TransferError,
 };
-pub use host::{Host, HostConfig, OpenReport, open_checkpoints, open_log};
+pub use host::{Host, HostConfig, OpenLog, OpenReport, open_checkpoints, open_log};
 pub use id::{GroupId, NodeId, Position, ShardId};
 pub use log::engine::LogFiles;
 pub use log::scan::{FileQueue, FileScan, FileTail, TornTail};

@@ -1,6 +1,6 @@
 //! Starts a node, in phases that each build on the ones before.
 
-use super::history::open_history;
+use super::history::open_history_and_log;
 use super::{Features, MakeEnv, Node, NodeError, sole_owner};
 use crate::bootstrap::{self, NodeInfo, Seeds};
 use crate::config::Config;
@@ -248,7 +248,16 @@ impl<'a> Startup<'a> {
     ) -> Result<Storage, NodeError> {
         let (config, folder, me) = (self.config, &self.folder, &self.me);
         let ran_without_peers_file = folder.ran_without_peers_file();
-        let history = open_history(folder)?;
+        let host_config = HostConfig {
+            checkpoint_every: Duration::from_secs(config.checkpoint.every_seconds),
+            checkpoint_log_bytes: config.checkpoint.log_bytes,
+            checkpoint_waiting_bytes: config.checkpoint.waiting_bytes,
+            dir: folder.dir.clone(),
+            node: folder.node,
+            ..HostConfig::default()
+        };
+        let on_disk = env.is_none().then(|| host_config.clone());
+        let (history, log) = open_history_and_log(folder, on_disk).await?;
         history.keep_audit_for(config.audit.keep_days);
         let (introductions, transport) =
             crate::identity::env::open(folder, &me.peer, bootstrap::peer_config(config), peer)?;
@@ -258,18 +267,11 @@ impl<'a> Startup<'a> {
         for member in joined.into_iter().flat_map(|j| &j.members) {
             transport.set_address(member.node, Some(member.peer.clone()));
         }
-        let host_config = HostConfig {
-            checkpoint_every: Duration::from_secs(config.checkpoint.every_seconds),
-            checkpoint_log_bytes: config.checkpoint.log_bytes,
-            checkpoint_waiting_bytes: config.checkpoint.waiting_bytes,
-            dir: folder.dir.clone(),
-            node: folder.node,
-            ..HostConfig::default()
-        };
+        let log = log.map_err(NodeError::Open)?;
         let env = env.map(|make| make(&host_config)).transpose();
         let host = match env.map_err(NodeError::Open)? {
             Some(env) => Host::open_with_among(host_config, env, transport.clone()).await,
-            None => Host::open_among(host_config, transport.clone()).await,
+            None => Host::open_with_log(host_config, log, transport.clone()).await,
         };
         let host = Arc::new(host.map_err(NodeError::Open)?);
         for torn in &host.report().torn {
