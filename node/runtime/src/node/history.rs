@@ -16,7 +16,7 @@ pub(super) async fn open_history_and_log(
 ) -> Result<(Arc<Store>, Result<Option<OpenLog>, OpenError>), NodeError> {
     let has_log = has_files(&folder.dir.join("log"));
     // Closing the log panics if the disk cannot sync, which would hide the error from the history.
-    let can_sync = || File::open(&folder.dir).is_ok_and(|dir| dir.sync_all().is_ok());
+    let can_sync = || File::open(folder.dir.join("lock")).is_ok_and(|file| file.sync_all().is_ok());
     let Some(host) = host.filter(|_| has_log && can_sync()) else {
         return Ok((open_history(folder, has_log)?, Ok(None)));
     };
