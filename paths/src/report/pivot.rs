@@ -283,7 +283,9 @@ fn layout(
             number,
         );
     });
-    if axis.is_per_event() && rank.is_some_and(|rank| rank.metric == Metric::Times) {
+    // A rank with its own measure takes the slower path, which validates that measure.
+    let is_by_events = |rank: &Rank| rank.metric == Metric::Times && rank.measure.is_none();
+    if axis.is_per_event() && rank.is_some_and(is_by_events) {
         tally.rank_by_events();
     } else if let Some((rank, codes)) = rank.zip(tally.unordered()) {
         let measure = rank.measure.clone().or_else(|| scope.query.measure.clone());

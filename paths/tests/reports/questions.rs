@@ -104,6 +104,17 @@ fn ranking_by_events_counts_every_event_of_a_customer() {
 }
 
 #[test]
+fn an_unknown_measure_is_rejected_whatever_the_ranking() {
+    let log = log("ann visit 01-01");
+    for metric in ["times", "cases", "value"] {
+        let rank = json!({ "metric": metric, "measure": "typo" });
+        let asked = query(json!({ "pivot": { "rows": "activity", "rank": rank } }));
+        let error = report::make("pivot", &log, &asked).unwrap_err().to_string();
+        assert!(error.contains("no variable called \"typo\""), "{error}");
+    }
+}
+
+#[test]
 fn every_purchase_is_attributed_and_rows_show_what_they_added() {
     let log = log("
         ann visit 01-01 source=ads
