@@ -186,6 +186,8 @@ fn an_email_rules_a_customer_out_only_if_nothing_else_could_admit_them() {
         ("has(customer.vip) && !happened(email.opened, 1d)", false),
         ("has(customer.vip) && count(email.opened, 9d) < 3", false),
         ("!(count(email.opened, 9d) < 3)", false),
+        ("count(email.opened, 9d) == 0.0", true),
+        ("count(email.clicked, 9d) != 0.0", false),
         ("happened(email.clicked)", false),
         ("!happened(a.order)", false),
     ] {

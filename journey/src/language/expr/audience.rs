@@ -261,8 +261,14 @@ fn negated_measures(node: &Node, is_negated: bool) -> Vec<&Measure> {
             }
             (Op::Equal | Op::NotEqual, other, Node::Literal(value))
             | (Op::Equal | Op::NotEqual, Node::Literal(value), other) => {
-                let is_some = matches!(value, Value::Bool(true) | Value::Int(1..));
-                let is_none = matches!(value, Value::Bool(false) | Value::Int(0));
+                let is_some = matches!(
+                    value,
+                    Value::Bool(true) | Value::Int(1..) | Value::Double(1.0..)
+                );
+                let is_none = matches!(
+                    value,
+                    Value::Bool(false) | Value::Int(0) | Value::Double(0.0)
+                );
                 if is_some || is_none {
                     let holds_for_none = is_none == matches!(op, Op::Equal);
                     negated_measures(other, is_negated != holds_for_none)
