@@ -7,67 +7,93 @@
 use std::cell::Cell;
 use std::ptr::null_mut;
 
-/// Sizes are rounded up to a multiple of this, as mimalloc does.
+// Sizes are rounded up to a multiple of the step, or of the large step if they exceed `SMALL`. mimalloc rounds them at least
+// as much, so this wastes nothing.
 const STEP: usize = 16;
-/// Blocks of up to 1 KiB are kept.
-const CLASSES: usize = 64;
-/// Blocks of each size: a thread holds 1 MiB at most.
-const DEPTH: usize = 31;
+const LARGE_STEP: usize = 256;
+const SMALL: usize = 1 << 10;
+/// Larger blocks are not kept.
+const LARGEST: usize = 8 << 10;
+const CLASSES: usize = class(LARGEST) + 1;
+/// The capacity of each class. Applying one log entry can free a thousand small blocks. A thread holds 3 MiB at most.
+const CLASS_BYTES: usize = 32 << 10;
 
+#[derive(Default)]
 struct Stack {
     len: Cell<usize>,
-    blocks: [Cell<*mut u8>; DEPTH],
+    blocks: Vec<Cell<*mut u8>>,
 }
+
+type Stacks = &'static [Stack; CLASSES];
 
 thread_local! {
     // Constant and without destructors, so that using them never allocates.
-    static STACKS: [Stack; CLASSES] = const {
-        [const { Stack { len: Cell::new(0), blocks: [const { Cell::new(null_mut()) }; DEPTH] } }; CLASSES]
-    };
-    static OPEN: Cell<bool> = const { Cell::new(false) };
+    static OPEN: Cell<Option<Stacks>> = const { Cell::new(None) };
+    static CLOSED: Cell<Option<Stacks>> = const { Cell::new(None) };
 }
 
 /// The size to allocate, so that the block can serve every other size of its class.
 #[inline]
 pub fn rounded(size: usize) -> usize {
-    size.next_multiple_of(STEP)
+    if size <= SMALL {
+        size.next_multiple_of(STEP)
+    } else {
+        size.next_multiple_of(LARGE_STEP)
+    }
 }
 
 #[inline]
-fn with_stack<T>(size: usize, then: impl FnOnce(&Stack) -> Option<T>) -> Option<T> {
-    STACKS.with(|stacks| then(stacks.get(size.wrapping_sub(1) / STEP)?))
+const fn class(size: usize) -> usize {
+    if size <= SMALL {
+        size.wrapping_sub(1) / STEP
+    } else {
+        SMALL / STEP + (size - SMALL - 1) / LARGE_STEP
+    }
 }
 
 /// The block that was kept last with the same [`rounded`] size.
 #[inline]
 pub fn take(size: usize) -> Option<*mut u8> {
-    with_stack(size, |stack| {
-        let top = stack.len.get().checked_sub(1)?;
-        stack.len.set(top);
-        stack.blocks.get(top).map(Cell::get)
-    })
+    let stack = OPEN.get()?.get(class(size))?;
+    let top = stack.len.get().checked_sub(1)?;
+    stack.len.set(top);
+    stack.blocks.get(top).map(Cell::get)
 }
 
 /// Keeps a block, if the cache is open and has room.
 #[inline]
 pub fn keep(block: *mut u8, size: usize) -> bool {
-    let push = |stack: &Stack| {
-        stack.blocks.get(stack.len.get())?.set(block);
+    if let Some(stacks) = OPEN.get()
+        && let Some(stack) = stacks.get(class(size))
+        && let Some(slot) = stack.blocks.get(stack.len.get())
+    {
+        slot.set(block);
         stack.len.set(stack.len.get() + 1);
-        Some(())
-    };
-    OPEN.get() && with_stack(size, push).is_some()
+        return true;
+    }
+    false
 }
 
-/// Lets this thread keep freed blocks. They are lost if it ends before its cache is closed.
+/// Lets this thread keep freed blocks. The cache is never freed, so the thread should last as long as the process.
 pub fn open() {
-    OPEN.set(true);
+    OPEN.set(Some(OPEN.get().or(CLOSED.take()).unwrap_or_else(create)));
+}
+
+fn create() -> Stacks {
+    let mut stacks = std::array::from_fn(|_| Stack::default());
+    for size in (1..=LARGEST).filter(|size| rounded(*size) == *size) {
+        stacks[class(size)].blocks = vec![Cell::new(null_mut()); CLASS_BYTES / size];
+    }
+    Box::leak(Box::new(stacks))
 }
 
 /// Closes the cache and passes its blocks to `free`.
 pub fn close(mut free: impl FnMut(*mut u8)) {
-    OPEN.set(false);
-    for class in 1..=CLASSES {
-        std::iter::from_fn(|| take(class * STEP)).for_each(&mut free);
+    let Some(stacks) = OPEN.take() else { return };
+    for stack in stacks {
+        for block in &stack.blocks[..stack.len.take()] {
+            free(block.get());
+        }
     }
+    CLOSED.set(Some(stacks));
 }

@@ -13,7 +13,8 @@ fn each_block_comes_back_once_and_only_for_a_size_that_it_fits() {
     cache::open();
     let (mut dice, mut kept, mut reused) = (Dice::new(1), BTreeMap::new(), 0);
     for address in 1..20_000 {
-        let size = 1 + dice.below(1_200) as usize;
+        let largest = if dice.once_in(4) { 9_000 } else { 1_200 };
+        let size = 1 + dice.below(largest) as usize;
         if dice.once_in(3) {
             if let Some(block) = cache::take(size) {
                 assert_eq!(kept.remove(&block.addr()), Some(cache::rounded(size)));
@@ -23,7 +24,9 @@ fn each_block_comes_back_once_and_only_for_a_size_that_it_fits() {
             kept.insert(address, cache::rounded(size));
         }
     }
-    assert!(reused > 5_000 && kept.values().sum::<usize>() <= 1 << 20);
+    assert!(reused > 5_000 && kept.values().sum::<usize>() <= 3 << 20);
     cache::close(|block| assert!(kept.remove(&block.addr()).is_some()));
     assert!(kept.is_empty() && !cache::keep(block(1), 8));
+    cache::open();
+    assert!(cache::take(8).is_none() && cache::keep(block(1), 8));
 }
