@@ -46,12 +46,14 @@ pub(super) fn by_journey<'a>(runs: &'a [Run], listening: &'a [String]) -> Vec<(&
             groups.push((journey, Runs::AtMostOne(run)));
         }
     };
-    for run in runs {
-        // Skip ended broadcasts, or every receipt would list all the broadcasts that the customer has had.
-        if run.is_active() || of_journey(&run.journey).is_none() || listening.contains(&run.journey)
-        {
-            add(&run.journey, Some(run));
-        }
+    // Skip ended broadcasts, or every receipt would list all the broadcasts that the customer has had. Doing this in a
+    // separate pass lets the CPU fetch many runs from memory at once.
+    let mut listed = Vec::with_capacity(runs.len());
+    listed.extend(runs.iter().filter(|run| {
+        of_journey(&run.journey).is_none() || run.is_active() || listening.contains(&run.journey)
+    }));
+    for run in listed {
+        add(&run.journey, Some(run));
     }
     for journey in listening {
         add(journey, None);
