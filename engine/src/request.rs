@@ -18,7 +18,7 @@ use sojourn_journey::turn::{self, Delivery};
 use sojourn_proto::v1;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
 
 /// An input for one customer, and the destination of its reply.
@@ -366,13 +366,10 @@ pub struct Responder {
 enum Recipient {
     Once(oneshot::Sender<Reply>),
     Callback(Box<dyn FnOnce(Reply) + Send + Sync>),
-    /// A signal on a stream: its sequence number, the reply channel, and its flow-control permit,
-    /// which replying releases.
-    Stream(
-        u64,
-        mpsc::UnboundedSender<(u64, Reply)>,
-        Option<OwnedSemaphorePermit>,
-    ),
+    /// A callback for a signal that must keep its place in a stream.
+    InTurn(Box<dyn FnOnce(Reply) + Send + Sync>),
+    /// One of several requests: its sequence number and the reply channel.
+    Stream(u64, mpsc::UnboundedSender<(u64, Reply)>),
 }
 
 impl Responder {
@@ -389,6 +386,11 @@ impl Responder {
         Responder::to(Recipient::Callback(Box::new(take)))
     }
 
+    /// Like [`Self::callback`], but the request waits for capacity instead of being rejected.
+    pub fn in_turn(take: impl FnOnce(Reply) + Send + Sync + 'static) -> Responder {
+        Responder::to(Recipient::InTurn(Box::new(take)))
+    }
+
     fn to(to: Recipient) -> Responder {
         Responder {
             to: Some(to),
@@ -399,13 +401,9 @@ impl Responder {
         }
     }
 
-    /// Replies on a stream, with the client's sequence number. `place` is the signal's slot in the stream's window.
-    pub fn stream(
-        number: u64,
-        tx: mpsc::UnboundedSender<(u64, Reply)>,
-        place: Option<OwnedSemaphorePermit>,
-    ) -> Responder {
-        Responder::to(Recipient::Stream(number, tx, place))
+    /// Replies on a stream, with the client's sequence number.
+    pub fn stream(number: u64, tx: mpsc::UnboundedSender<(u64, Reply)>) -> Responder {
+        Responder::to(Recipient::Stream(number, tx))
     }
 
     /// Discards the reply.
@@ -439,7 +437,7 @@ impl Responder {
 
     /// Whether the request should wait for capacity instead of being rejected.
     pub fn waits_its_turn(&self) -> bool {
-        matches!(self.to, Some(Recipient::Stream(..)))
+        matches!(self.to, Some(Recipient::Stream(..) | Recipient::InTurn(_)))
     }
 
     /// Drops this responder without a reply, because another one will send it.
@@ -456,8 +454,8 @@ impl Responder {
         match self.to.take() {
             // The caller may have given up.
             Some(Recipient::Once(tx)) => drop(tx.send(reply)),
-            Some(Recipient::Callback(take)) => take(reply),
-            Some(Recipient::Stream(number, tx, _place)) => drop(tx.send((number, reply))),
+            Some(Recipient::Callback(take) | Recipient::InTurn(take)) => take(reply),
+            Some(Recipient::Stream(number, tx)) => drop(tx.send((number, reply))),
             None => {}
         }
     }

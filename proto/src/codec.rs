@@ -2,14 +2,16 @@
 //! reports a malformed message as the sender's error, with the field named, rather than as `INTERNAL`.
 
 mod acks;
+mod encoded;
 mod writer;
 
+pub use acks::encode_ack;
+pub use encoded::Encoded;
 pub use writer::Writer;
 
 use crate::list_limits;
 use bytes::{Buf, BufMut, Bytes};
 use prost::{Message, Name};
-use std::any::Any;
 use std::marker::PhantomData;
 use tonic::Status;
 use tonic::codec::{BufferSettings, Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
@@ -39,7 +41,7 @@ pub struct NamingDecoder<U>(PhantomData<U>);
 
 impl<T, U> Codec for NamingCodec<T, U>
 where
-    T: Message + Send + 'static,
+    T: Encode + Send + 'static,
     U: Name + Default + Send + 'static,
 {
     type Encode = T;
@@ -56,22 +58,31 @@ where
     }
 }
 
-/// Encodes a message into a vector first, because tonic's buffer takes several times as long for each byte of a varint.
+/// A message, which may already be [`Encoded`].
+pub trait Encode {
+    fn write_to(&self, buf: &mut EncodeBuf<'_>);
+}
+
+impl<T: Message> Encode for T {
+    /// Encodes into a vector first, because tonic's buffer takes several times as long for each byte of a varint.
+    fn write_to(&self, buf: &mut EncodeBuf<'_>) {
+        // Growing the vector costs less than the extra pass in which `encode_to_vec` measures the message.
+        let mut encoded = Vec::with_capacity(USUAL_BYTES);
+        self.encode_raw(&mut encoded);
+        buf.put_slice(&encoded);
+    }
+}
+
+/// The encoder of [`NamingCodec`].
 #[derive(Debug, Clone)]
 pub struct MessageEncoder<T>(PhantomData<T>);
 
-impl<T: Message + 'static> Encoder for MessageEncoder<T> {
+impl<T: Encode> Encoder for MessageEncoder<T> {
     type Item = T;
     type Error = Status;
 
     fn encode(&mut self, message: T, buf: &mut EncodeBuf<'_>) -> Result<(), Status> {
-        // Growing the vector costs less than the extra pass in which `encode_to_vec` measures the message.
-        let mut encoded = Writer::with_capacity(USUAL_BYTES);
-        match (&message as &dyn Any).downcast_ref() {
-            Some(response) => acks::encode(response, &mut encoded),
-            None => message.encode_raw(encoded.buffer()),
-        }
-        buf.put_slice(&encoded.finish());
+        message.write_to(buf);
         Ok(())
     }
 

@@ -396,7 +396,7 @@ impl Scheduler {
         let token = self.counter;
         let customer = sent.customer.clone();
         self.sent.insert(token, sent);
-        let mut responder = Responder::stream(token, self.replies.clone(), None);
+        let mut responder = Responder::stream(token, self.replies.clone());
         if share.is_some() {
             self.turns.sent(token);
         }

@@ -7,6 +7,7 @@ use crate::errors::{self, invalid, item_error, item_of};
 use crate::fields::workspace;
 use crate::forward::context::CallContext;
 use crate::limits;
+use crate::metrics::Metrics;
 use crate::workspaces::admit;
 use prost::Message;
 use sojourn_engine::request::{CustomerKey, InFlight, Input, Reply, Responder, Undelivered};
@@ -90,7 +91,7 @@ async fn submit_batch(
         match prepare(api, &mut access, &request.workspace, Some(signal)) {
             Ok((customer, input)) => {
                 // A batch may exceed one customer's in-flight limit, in which case its signals wait.
-                let responder = Responder::stream(number as u64, tx.clone(), None);
+                let responder = Responder::stream(number as u64, tx.clone());
                 let whole_batch = || match count {
                     1 => admit_one(api, &call, &customer.workspace, &input),
                     _ => admit(api, &call, &customer.workspace, count),
@@ -109,14 +110,14 @@ async fn submit_batch(
     drop(tx);
     let by = call.answer_by();
     while let Ok(Some((number, reply))) = tokio::time::timeout_at(by, rx.recv()).await {
-        self::count(api, &call, &reply);
+        self::count(&api.metrics, &call, &reply);
         if let Some(slot) = results.get_mut(number as usize) {
             *slot = Some(item_of(reply));
         }
     }
     let late = || {
         let reply = Reply::Unknown(format!("no response within {:?}", call.within));
-        self::count(api, &call, &reply);
+        self::count(&api.metrics, &call, &reply);
         item_of(reply)
     };
     let results = results
@@ -150,10 +151,10 @@ pub fn refused(status: &Status) -> v1::ItemResult {
 }
 
 /// Counts a reply and the time since its call began, on the node that received its signal.
-pub fn count(api: &ApiContext, call: &CallContext, reply: &Reply) {
+pub fn count(metrics: &Metrics, call: &CallContext, reply: &Reply) {
     if !call.forwarded {
-        api.metrics.answered(reply);
-        api.metrics.signal_took((call.last - call.within).elapsed());
+        metrics.answered(reply);
+        metrics.signal_took((call.last - call.within).elapsed());
     }
 }
 

@@ -2,30 +2,26 @@
 //! levels deep and has a part for each of its customer's journeys.
 
 use super::Writer;
-use crate::v1::{Ack, ItemResult, Receipt, ReceiptPart, StreamResponse, fate, item_result};
+use crate::v1::{Ack, ItemResult, Receipt, ReceiptPart, fate, item_result};
 
 /// Most receipts fit in this many bytes, apart from their parts.
 const RECEIPT_BYTES: usize = 192;
 /// Most parts fit in this many bytes.
 const PART_BYTES: usize = 80;
 
-/// Appends the same bytes as [`prost::Message::encode`].
-pub(super) fn encode(StreamResponse { acks }: &StreamResponse, out: &mut Writer) {
-    let sizes = acks
-        .iter()
-        .filter_map(receipt_of)
-        .map(|r| RECEIPT_BYTES + PART_BYTES * r.parts.len());
-    out.buffer().reserve(sizes.sum());
-    for ack @ Ack { number, result: _ } in acks {
-        let Some(receipt) = receipt_of(ack) else {
-            out.message(1, ack);
-            continue;
-        };
-        out.nested(1, |out| {
+/// Encodes a `StreamResponse` with one acknowledgement, exactly as prost would.
+pub fn encode_ack(ack @ Ack { number, result: _ }: &Ack) -> Vec<u8> {
+    let receipt = receipt_of(ack);
+    let parts = receipt.map_or(0, |receipt| receipt.parts.len());
+    let mut out = Writer::with_capacity(RECEIPT_BYTES + PART_BYTES * parts);
+    match receipt {
+        Some(receipt) => out.nested(1, |out| {
             out.varint(1, *number);
             out.nested(2, |out| out.nested(1, |out| write_receipt(out, receipt)));
-        });
+        }),
+        None => out.message(1, ack),
     }
+    out.finish()
 }
 
 fn receipt_of(ack: &Ack) -> Option<&Receipt> {
@@ -105,7 +101,7 @@ fn write_part(out: &mut Writer, part: &ReceiptPart) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::v1::{Fate, Identifier, ItemError, Position};
+    use crate::v1::{Fate, Identifier, ItemError, Position, StreamResponse};
     use prost::Message;
 
     #[test]
@@ -153,13 +149,10 @@ mod tests {
                 result: Some(result),
             }),
         });
-        let (response, mut out) = (
-            StreamResponse {
-                acks: acks.collect(),
-            },
-            Writer::with_capacity(0),
-        );
-        encode(&response, &mut out);
-        assert_eq!(out.finish(), response.encode_to_vec());
+        let response = StreamResponse {
+            acks: acks.collect(),
+        };
+        let written = Vec::from_iter(response.acks.iter().flat_map(encode_ack));
+        assert_eq!(written, response.encode_to_vec());
     }
 }

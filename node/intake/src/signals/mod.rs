@@ -7,8 +7,6 @@ pub mod unmatched;
 pub(crate) use register::register;
 
 use crate::limits;
-use parking_lot::Mutex;
-use sojourn_engine::hashing::HashMap;
 use sojourn_engine::request::{Input, Reply, Responder};
 use sojourn_journey::contact::consent::SUBSCRIBED_SIGNAL;
 use sojourn_node_runtime::access::signals::SourceCheck;
@@ -21,6 +19,7 @@ use sojourn_node_runtime::signals::{
     admit_one, count, prepare, refused, send_batch, submit_in_turn,
 };
 use sojourn_node_runtime::workspaces::admit;
+use sojourn_proto::codec::{Encoded, encode_ack};
 use sojourn_proto::rpc::{Rpc, signals};
 use sojourn_proto::v1;
 use std::pin::Pin;
@@ -32,7 +31,7 @@ use tonic::{Code, Status, Streaming};
 
 service!(SignalsService);
 
-type AckStream = Pin<Box<dyn Stream<Item = Result<v1::StreamResponse, Status>> + Send>>;
+type AckStream = Pin<Box<dyn Stream<Item = Result<Encoded<v1::StreamResponse>, Status>> + Send>>;
 
 /// Waits for room in a stream's window. Returns `None` if the stream or the node closes first.
 async fn take_room(
@@ -46,6 +45,25 @@ async fn take_room(
     }
     let room = window.clone().acquire_many_owned(size);
     api.closing.run_until_cancelled(room).await?.ok()
+}
+
+/// Counts and encodes a reply as soon as it is made, while it is still in the CPU cache. A receipt has a part for each of its
+/// customer's journeys, and takes much less memory once it is encoded.
+fn responder(
+    api: &ApiContext,
+    call: CallContext,
+    number: u64,
+    room: OwnedSemaphorePermit,
+    acks: mpsc::UnboundedSender<Vec<u8>>,
+) -> Responder {
+    let metrics = api.metrics.clone();
+    Responder::in_turn(move |reply| {
+        count(&metrics, &call, &reply);
+        let result = Some(item_of(reply));
+        // The client may have disconnected.
+        let _ = acks.send(encode_ack(&v1::Ack { number, result }));
+        drop(room);
+    })
 }
 
 impl SignalsService {
@@ -66,7 +84,7 @@ impl SignalsService {
             Ok(()) => self.api.send(customer, input, &call).await,
             Err(reply) => reply,
         };
-        count(&self.api, &call, &reply);
+        count(&self.api.metrics, &call, &reply);
         match reply {
             Reply::Receipt(receipt) => Ok(v1::SendResponse {
                 receipt: Some(receipt),
@@ -106,8 +124,8 @@ impl SignalsService {
             .caller
             .own_workspace(&self.api.catalog.access())
             .to_owned();
-        let (answers_tx, mut replies) = mpsc::unbounded_channel::<(u64, Reply)>();
-        let (acks_tx, acks) = mpsc::channel::<Result<v1::StreamResponse, Status>>(16);
+        let (answers_tx, mut replies) = mpsc::unbounded_channel();
+        let (acks_tx, acks) = mpsc::channel::<Result<Encoded<v1::StreamResponse>, Status>>(16);
         let api = self.api.clone();
         // A forwarding node uses one stream for all shards, and one stalled shard must not fill it.
         let (places, most_bytes) = if opened.forwarded {
@@ -117,9 +135,6 @@ impl SignalsService {
         };
         let window = Arc::new(Semaphore::new(places));
         let bytes = Arc::new(Semaphore::new(most_bytes));
-        // When each unanswered signal of a client arrived. The window bounds its size.
-        let arrivals = Arc::new(Mutex::new(HashMap::<u64, Instant>::default()));
-        let reader_arrivals = arrivals.clone();
         let (reader_window, reader_acks) = (window.clone(), acks_tx.clone());
         tokio::spawn(async move {
             let closing = &api.closing;
@@ -160,12 +175,8 @@ impl SignalsService {
                 }
                 match prepared {
                     Ok((customer, input)) => {
-                        let arrived = Instant::now();
-                        if !opened.forwarded {
-                            reader_arrivals.lock().insert(number, arrived);
-                        }
-                        let call = opened.renewed(arrived);
-                        let responder = Responder::stream(number, answers_tx.clone(), Some(room));
+                        let call = opened.renewed(Instant::now());
+                        let responder = responder(&api, call, number, room, answers_tx.clone());
                         let admitted = match refused_consent {
                             true => admit(&api, &call, &customer.workspace, 1),
                             false => admit_one(&api, &call, &customer.workspace, &input),
@@ -189,31 +200,19 @@ impl SignalsService {
                         let ack = v1::Ack { number, result };
                         let response = v1::StreamResponse { acks: vec![ack] };
                         reader_window.add_permits(1);
-                        if reader_acks.send(Ok(response)).await.is_err() {
+                        if reader_acks.send(Ok(response.into())).await.is_err() {
                             return;
                         }
                     }
                 }
             }
         });
-        let api = self.api.clone();
         tokio::spawn(async move {
             let mut batch = Vec::new();
             while replies.recv_many(&mut batch, 256).await > 0 {
                 window.add_permits(batch.len());
-                let acks = batch
-                    .drain(..)
-                    .map(|(number, reply)| {
-                        if !opened.forwarded {
-                            let arrived = arrivals.lock().remove(&number);
-                            let call = opened.renewed(arrived.unwrap_or_else(Instant::now));
-                            count(&api, &call, &reply);
-                        }
-                        let result = Some(item_of(reply));
-                        v1::Ack { number, result }
-                    })
-                    .collect();
-                if acks_tx.send(Ok(v1::StreamResponse { acks })).await.is_err() {
+                let response = Encoded::joined(std::mem::take(&mut batch));
+                if acks_tx.send(Ok(response)).await.is_err() {
                     break;
                 }
             }

@@ -8,6 +8,7 @@ use sojourn_node_runtime::dispatch::until_lapsed;
 use sojourn_node_runtime::errors;
 use sojourn_node_runtime::fields::workspace;
 use sojourn_node_runtime::forward::context::CallContext;
+use sojourn_proto::codec::Encoded;
 use sojourn_proto::rpc::{self, Rpc};
 use sojourn_proto::v1;
 use std::collections::HashSet;
@@ -17,7 +18,7 @@ use tokio::time::Instant;
 use tokio_stream::{Stream, StreamExt};
 use tonic::{Status, Streaming};
 
-type WorkStream = Pin<Box<dyn Stream<Item = Result<v1::WorkResponse, Status>> + Send>>;
+type WorkStream = Pin<Box<dyn Stream<Item = Result<Encoded<v1::WorkResponse>, Status>> + Send>>;
 
 impl WorkersService {
     pub(crate) async fn work(
@@ -54,7 +55,8 @@ impl WorkersService {
                 .serve_worker(call, subscribe, incoming, answers)
                 .await
         });
-        let stream = tokio_stream::wrappers::ReceiverStream::new(stream);
+        let stream = tokio_stream::wrappers::ReceiverStream::new(stream)
+            .map(|response| response.map(Encoded::from));
         Ok(until_lapsed(Box::pin(stream), &self.api, admission))
     }
 

@@ -7,7 +7,7 @@ use crate::access::Admission;
 use crate::context::ApiContext;
 use crate::forward::context::CallContext;
 use axum::body::Body;
-use sojourn_proto::codec::NamingCodec;
+use sojourn_proto::codec::{Encode, Encoded, NamingCodec};
 use sojourn_proto::rpc::{Bidirectional, Rpc, Unary};
 use sojourn_proto::scope::Scoped;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use tonic::server::Grpc;
 use tonic::{Request, Response, Status, Streaming};
 use tower::service_fn;
 
-type Server<R> = Grpc<NamingCodec<<R as Rpc>::Response, <R as Rpc>::Request>>;
+type Server<R, T> = Grpc<NamingCodec<T, <R as Rpc>::Request>>;
 type Input<R> = <<R as Rpc>::Shape as Transport<R>>::Input;
 type Output<R> = <<R as Rpc>::Shape as Transport<R>>::Output;
 
@@ -26,9 +26,11 @@ pub trait Transport<R: Rpc> {
     type Input: Scoped + Send + 'static;
     /// The handler's result: a message, or a stream of them.
     type Output: Send + 'static;
+    /// One message of the output.
+    type Sent: Encode + Send + 'static;
 
     fn serve(
-        server: Server<R>,
+        server: Server<R, Self::Sent>,
         request: http::Request<Body>,
         handler: impl Fn(Request<Self::Input>) -> Outcome<'static, Response<Self::Output>>
         + Send
@@ -42,9 +44,10 @@ pub trait Transport<R: Rpc> {
 impl<R: Rpc<Request: Scoped>> Transport<R> for Unary {
     type Input = R::Request;
     type Output = R::Response;
+    type Sent = R::Response;
 
     fn serve(
-        mut server: Server<R>,
+        mut server: Server<R, Self::Sent>,
         request: http::Request<Body>,
         handler: impl Fn(Request<Self::Input>) -> Outcome<'static, Response<Self::Output>>
         + Send
@@ -60,10 +63,11 @@ impl<R: Rpc<Request: Scoped>> Transport<R> for Unary {
 
 impl<R: Rpc> Transport<R> for Bidirectional {
     type Input = Streaming<R::Request>;
-    type Output = Responses<R::Response>;
+    type Output = Responses<Self::Sent>;
+    type Sent = Encoded<R::Response>;
 
     fn serve(
-        mut server: Server<R>,
+        mut server: Server<R, Self::Sent>,
         request: http::Request<Body>,
         handler: impl Fn(Request<Self::Input>) -> Outcome<'static, Response<Self::Output>>
         + Send

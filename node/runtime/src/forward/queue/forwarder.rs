@@ -392,7 +392,7 @@ impl Forwarder {
                 at += 1;
                 continue;
             }
-            let responder = Responder::stream(item.number, self.replies.clone(), None);
+            let responder = Responder::stream(item.number, self.replies.clone());
             let (who, input) = (CustomerKey::clone(customer), item.input.clone());
             let handed = submit_here(
                 &self.queue.shards,
