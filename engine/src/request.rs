@@ -366,7 +366,7 @@ pub struct Responder {
 enum Recipient {
     Once(oneshot::Sender<Reply>),
     Callback(Box<dyn FnOnce(Reply) + Send + Sync>),
-    /// A callback for a signal that must keep its place in a stream.
+    /// A callback whose request waits for capacity.
     InTurn(Box<dyn FnOnce(Reply) + Send + Sync>),
     /// One of several requests: its sequence number and the reply channel.
     Stream(u64, mpsc::UnboundedSender<(u64, Reply)>),
@@ -401,7 +401,7 @@ impl Responder {
         }
     }
 
-    /// Replies on a stream, with the client's sequence number.
+    /// Replies on a channel that several requests share, with this request's number.
     pub fn stream(number: u64, tx: mpsc::UnboundedSender<(u64, Reply)>) -> Responder {
         Responder::to(Recipient::Stream(number, tx))
     }
