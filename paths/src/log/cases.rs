@@ -104,7 +104,7 @@ impl Cases {
         (name, self.heads[at].key, self.heads[at].path)
     }
 
-    // Inlining lets each pass over a log skip the fields that it does not use.
+    // Once this is inlined, the compiler drops the fields that a caller does not read.
     #[inline(always)]
     pub fn row(&self, at: usize) -> Row<'_> {
         let head = &self.heads[at];
