@@ -128,7 +128,7 @@ pub(crate) fn write(bytes: &mut Vec<u8>, step: Step, before: i64, with_start: bo
     }
 }
 
-/// Reads what [`write()`] wrote, one event after the other.
+/// Iterates over the events that `write` encoded.
 pub struct Steps<'a> {
     pub(crate) bytes: &'a [u8],
     pub(crate) before: i64,

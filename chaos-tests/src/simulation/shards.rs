@@ -1,6 +1,6 @@
 //! Simulations in which every group but the catalog's is a real shard, with its owner, proposer, actors, scheduler, receipts and
 //! history. The clock, the history's disk, the endpoint and the catalog are simulated. Catalog changes reach each node at a
-//! different time ([`publishing`]). APIs and forwarding are not included.
+//! different time (`publishing`). APIs and forwarding are not included.
 
 pub mod audiences;
 pub mod backups;

@@ -372,7 +372,7 @@ pub(super) fn retry(
     retry_after(attempt.in_row, error, backoff, pause.max(rest))
 }
 
-/// Like [`retry`], with an explicit delay. `in_row` is the attempt's number among those that count towards the limit.
+/// Like `retry`, with an explicit delay. `in_row` is the attempt's number among those that count towards the limit.
 pub fn retry_after(
     in_row: u32,
     error: String,

@@ -1,6 +1,6 @@
 //! A shard's scheduler, which runs on its owner. It fires timers and starts actions in order of due time, at a limited pace.
 //!
-//! [`examine`] finds what is due. [`attempts`] runs actions on this node, and [`work`] covers those of workers and people. A
+//! `examine` finds what is due. `attempts` runs actions on this node, and `work` covers those of workers and people. A
 //! new owner rebuilds the schedule from the due time in the header of each bucket (the customers who share a hash), without
 //! decoding the customers.
 

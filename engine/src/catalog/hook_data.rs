@@ -1,5 +1,5 @@
-//! The state that hooks keep between requests: which customer each of the sender's [`records`] (such as an order) belongs to,
-//! and the [`events`] that could not be delivered.
+//! The state that hooks keep between requests: which customer each of the sender's `records` (such as an order) belongs to,
+//! and the `events` that could not be delivered.
 //!
 //! The state machine limits this data by number, size and age. `docs/decisions/0026-hook-records.md` explains why it is in the
 //! catalog.

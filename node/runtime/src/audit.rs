@@ -1,7 +1,7 @@
 //! Decides what the audit trail records about each request. [`sojourn_engine::audit`] attaches rows to changes and stores
 //! them.
 //!
-//! Most rows travel with the change that a handler proposes, so a new RPC needs nothing here. [`Recording::of`] lists the
+//! Most rows travel with the change that a handler proposes, so a new RPC needs nothing here. `Recording::of` lists the
 //! exceptions, which change nothing in a log.
 
 pub mod chains;

@@ -1,4 +1,4 @@
-//! A simulated catalog without replication. Changes apply immediately, and [`super::publishing`] delivers them to the nodes
+//! A simulated catalog without replication. Changes apply immediately, and `super::publishing` delivers them to the nodes
 //! later.
 
 use super::{audiences, journey};

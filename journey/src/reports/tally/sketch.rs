@@ -14,7 +14,7 @@ pub const ACCURACY: f64 = 1.0 / 512.0;
 pub struct Sketch {
     /// Durations of zero or less.
     pub zero: u64,
-    /// The buckets, see [`bucket`].
+    /// The buckets, as numbered by `bucket`.
     pub buckets: BTreeMap<i32, u64>,
 }
 

@@ -1,4 +1,4 @@
-//! Backups. They are made through the public service ([`make`], [`schedule`]) and stored in a directory or bucket
+//! Backups. They are made through the public service ([`make`], `schedule`) and stored in a directory or bucket
 //! ([`archive`], [`manifest`]), optionally encrypted ([`keys`], [`age`]). A new cluster can be created from a backup
 //! ([`restore`]) or from a surviving node's data directory ([`salvage`]). See docs/decisions/0008-backups.md.
 

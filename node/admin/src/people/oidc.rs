@@ -4,7 +4,7 @@
 //! PKCE verifier are derived, so any node can finish a login that another began.
 //!
 //! Providers bend the specification in many small ways, so their responses are read as plain JSON. Only the checks that
-//! security depends on are strict, and those of the ID token are in [`id_token`].
+//! security depends on are strict, and those of the ID token are in `id_token`.
 
 mod claims;
 mod http;

@@ -1,11 +1,11 @@
 //! Exports and erases customers across the cluster. `docs/decisions/0015-erasure.md` explains the design.
 //!
-//! Both begin with a [`scan`] for the records that carry the identifier, of which [`subject`] chooses the person's own.
-//! An erasure starts as an entry in the catalog ([`request`]). The catalog's owner then finds and erases the customer's
-//! records ([`records`], [`coordinator`]) through their shards' owners ([`peer`], [`shard`]). Each node clears its memory
-//! and rewrites its files ([`purge`]), and the [`receipt`] reports how far all of this has come.
-//! [`copies`] covers the data outside customers' records.
-//! [`lists`] erases the rows of a file, and [`retention`] erases inactive customers.
+//! Both begin with a `scan` for the records that carry the identifier, of which `subject` chooses the person's own.
+//! An erasure starts as an entry in the catalog (`request`). The catalog's owner then finds and erases the customer's
+//! records (`records`, `coordinator`) through their shards' owners (`peer`, `shard`). Each node clears its memory
+//! and rewrites its files (`purge`), and the `receipt` reports how far all of this has come.
+//! `copies` covers the data outside customers' records.
+//! `lists` erases the rows of a file, and `retention` erases inactive customers.
 
 mod coordinator;
 mod copies;
