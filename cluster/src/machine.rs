@@ -143,7 +143,7 @@ pub trait Cut: Send {
     /// (position and membership) for [`Machine::rebuild`] to return. After an error, the checkpoint is retried later.
     fn before(&mut self, manifest: &[u8]) -> Result<(), String>;
 
-    /// The next uncompressed chunk of 4 to 16 KiB, or `None` after the last.
+    /// The next uncompressed chunk, or `None` after the last. Aim for 4 to 16 KiB, although a large record may need more.
     fn next_chunk(&mut self) -> Option<Vec<u8>>;
 
     /// Reports the outcome. If `ok`, the checkpoint is durable and the next delta is relative to this cut.

@@ -366,7 +366,7 @@ pub struct Responder {
 enum Recipient {
     Once(oneshot::Sender<Reply>),
     Callback(Box<dyn FnOnce(Reply) + Send + Sync>),
-    /// A callback whose request waits for capacity.
+    /// Like `Callback`, but under overload the request waits instead of being rejected.
     InTurn(Box<dyn FnOnce(Reply) + Send + Sync>),
     /// One of several requests: its sequence number and the reply channel.
     Stream(u64, mpsc::UnboundedSender<(u64, Reply)>),

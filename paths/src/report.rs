@@ -1,4 +1,4 @@
-//! Reports on a log, as described in docs/paths.md. Counts and sums stay integers until the end, when shares and means
+//! Reports on a log, as described in docs/reference/path-reports.md. Counts and sums stay integers until the end, when shares and means
 //! are computed.
 //!
 //! [`make`] returns reports as JSON, and the constants in [`key`] read them back as the structs in [`types`].

@@ -27,7 +27,7 @@ pub enum Paths<'a> {
 
 impl Client {
     /// Returns a path report as JSON. Pass one report name, several separated by commas, or `all`. For more than one,
-    /// the result is an object of reports. `config` is a JSON object. docs/paths.md describes the reports and the
+    /// the result is an object of reports. `config` is a JSON object. docs/reference/path-reports.md describes the reports and the
     /// configuration.
     ///
     /// # Errors

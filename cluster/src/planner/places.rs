@@ -88,7 +88,7 @@ pub(super) struct Places<'a, 'r> {
     pub shards: Vec<Shard<'a>>,
     /// The number of replicas, or of owned shards, assigned to each active node.
     pub loads: BTreeMap<NodeId, usize>,
-    /// The load bound: the average, rounded down.
+    /// The average load per node, rounded down. Nodes with less are preferred for new assignments.
     pub share: usize,
 }
 

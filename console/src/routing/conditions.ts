@@ -1,4 +1,4 @@
-// Whose paths are shown: the conditions of docs/paths.md, as they are in an address and in a question to the server.
+// Path filter conditions, as they appear in URLs and report requests. See docs/reference/path-reports.md.
 import { parseDay } from "../format/times";
 
 /** Names of activities, or one of them. */

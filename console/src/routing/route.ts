@@ -75,7 +75,7 @@ export interface PathsPlace {
   messages?: boolean;
   /** Activities that are left out; `bank.*` is all that begin so. */
   hide?: string[];
-  /** Conditions of docs/paths.md as JSON, all of which the paths fulfil. */
+  /** The conditions that every path must meet, as JSON. See docs/reference/path-reports.md. */
   only?: string[];
   /** Only paths that begin in this time: from a day, or so many days ago (`30d`), and until a day that still counts. */
   since?: string;

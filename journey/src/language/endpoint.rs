@@ -93,7 +93,7 @@ pub struct BasicAuth {
     pub password: Option<String>,
 }
 
-/// Exchanges the grant's credentials for access tokens.
+/// An endpoint's settings for obtaining OAuth 2.0 access tokens.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct OAuth2 {

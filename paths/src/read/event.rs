@@ -6,7 +6,7 @@ use std::sync::Arc;
 pub mod key {
     /// What happened.
     pub const ACTIVITY: &str = "concept:name";
-    /// When.
+    /// The time of the event.
     pub const TIME: &str = "time:timestamp";
     /// The id of the event.
     pub const ID: &str = "identity:id";

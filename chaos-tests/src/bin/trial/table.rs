@@ -42,7 +42,7 @@ pub struct Args {
         value_delimiter = ','
     )]
     rates: Vec<u32>,
-    /// How long to measure latency at each rate, in a single round, and the rate of `aged`, in seconds
+    /// The duration in seconds of each latency measurement, and of the throughput measurement in `aged`
     #[arg(long, default_value_t = 60, value_name = "N")]
     sustain: u64,
     /// The rows of each import. Default: 200000 for `imports`, 100000 for `timers` and 20000 for the other parts

@@ -22,7 +22,8 @@ pub(super) struct Placed {
     pub what: String,
 }
 
-/// Finds the calls that started after one of their successors had returned. Returns pairs of that successor and the call.
+/// Finds where the total order contradicts real time. In each pair `(a, b)`, `a` returned before `b` started, yet `b` is
+/// ordered first.
 pub(super) fn in_wrong_order(mut placed: Vec<Placed>) -> Vec<(Rc<Placed>, Rc<Placed>)> {
     placed.sort_by_key(|p| (p.place, p.begun));
     let mut wrong = Vec::new();

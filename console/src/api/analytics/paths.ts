@@ -1,4 +1,4 @@
-// Requests Path Finder reports. Their types are generated into path-reports.ts, and docs/paths.md explains them.
+// Requests Path Finder reports. Their types are generated into path-reports.ts, and docs/reference/path-reports.md explains them.
 import { conditionOf, conditionsOf, rangeOf, thisHour } from "../../routing/conditions";
 import { isUnfinished, whereOf } from "../../routing/conditions";
 import { call } from "../core/client";
@@ -41,7 +41,7 @@ async function ask(request: Request, signal: AbortSignal) {
   }
 }
 
-/** Whose paths: those of a definition, or all that are kept. */
+/** Selects the paths that a report covers. The default is all recorded paths. */
 export interface Whose {
   workspace: string;
   of?: string;

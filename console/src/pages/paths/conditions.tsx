@@ -1,4 +1,4 @@
-// Whose paths are shown: the conditions, how they are taken away, and how new ones come.
+// Shows the conditions that filter paths, with controls to add and remove them.
 import { lazy, type ReactNode, Suspense } from "react";
 import { type Condition, conditionOf, type PathsPlace } from "../../routing";
 import { useAudienceOptions } from "../../api/audiences/audience-list";

@@ -14,7 +14,7 @@ pub const ACCURACY: f64 = 1.0 / 512.0;
 pub struct Sketch {
     /// Durations of zero or less.
     pub zero: u64,
-    /// The buckets, as numbered by `bucket`.
+    /// The number of durations in each bucket, keyed by the result of `bucket`.
     pub buckets: BTreeMap<i32, u64>,
 }
 
