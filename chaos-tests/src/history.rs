@@ -75,7 +75,7 @@ pub struct ExecutionRead {
 
 /// One read of a customer.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Look {
+pub struct CustomerRead {
     pub customer: usize,
     pub client: usize,
     /// When the call started.
@@ -94,7 +94,7 @@ pub struct History {
     /// Every attempt to send a signal, in order of completion.
     pub attempts: Vec<Attempt>,
     /// Every read, in order of completion.
-    pub looks: Vec<Look>,
+    pub looks: Vec<CustomerRead>,
 }
 
 impl History {

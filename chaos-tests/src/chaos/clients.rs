@@ -3,7 +3,7 @@
 //! Each customer belongs to one worker, which sends their signals in order, singly or pipelined. Other workers read the customer
 //! and resend acknowledged signals.
 
-use crate::history::{Answer, Attempt, ExecutionRead, History, JOURNEY, Look, SOURCE};
+use crate::history::{Answer, Attempt, CustomerRead, ExecutionRead, History, JOURNEY, SOURCE};
 use crate::hook::Hook;
 use crate::invariants::latest;
 use anyhow::{Context, Result};
@@ -190,7 +190,7 @@ impl Shared {
             Err(error) if error.is_not_found() => Ok((ExecutionRead::default(), 0)),
             Err(error) => Err(error.to_string()),
         };
-        let look = Look {
+        let look = CustomerRead {
             customer,
             client: which,
             begun,

@@ -96,10 +96,10 @@ fn backwards<'a>(
 mod tests {
     use super::super::made::*;
     use super::*;
-    use crate::history::{Attempt, Look};
+    use crate::history::{Attempt, CustomerRead};
 
-    fn read(events: u64, begun: u64, ended: u64) -> Look {
-        Look {
+    fn read(events: u64, begun: u64, ended: u64) -> CustomerRead {
+        CustomerRead {
             customer: 0,
             client: 1,
             begun,
@@ -115,7 +115,7 @@ mod tests {
         }
     }
 
-    fn found(attempts: Vec<Attempt>, looks: Vec<Look>) -> Vec<String> {
+    fn found(attempts: Vec<Attempt>, looks: Vec<CustomerRead>) -> Vec<String> {
         let mut history = history(attempts);
         history.looks = looks;
         check(&history, &finals(&["a", "b"]))

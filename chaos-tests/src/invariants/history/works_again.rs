@@ -44,7 +44,7 @@ pub fn check(history: &History, calm: u64) -> Vec<String> {
 mod tests {
     use super::super::made::*;
     use super::*;
-    use crate::history::Look;
+    use crate::history::CustomerRead;
 
     #[test]
     fn detects_failed_calls_after_recovery() {
@@ -52,7 +52,7 @@ mod tests {
         assert_eq!(check(&history, 10), Vec::<String>::new());
         assert_eq!(check(&history, 0).len(), 1);
         assert_eq!(check(&history, 40).len(), 1, "nothing was asked");
-        history.looks.push(Look {
+        history.looks.push(CustomerRead {
             customer: 0,
             client: 0,
             begun: 20,

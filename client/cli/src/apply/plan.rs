@@ -4,7 +4,7 @@ use super::drift::Drift;
 use super::fingerprints::Fingerprints;
 use super::local::Objects;
 use super::object::{Content, Key, Kind, Object, Problem, label};
-use super::remote::{Remote, State};
+use super::remote::{Remote, RemoteState};
 use super::secrets;
 use super::step::{self, Reply, Step, Steps};
 use sojourn_proto::v1::DefinitionChange;
@@ -180,7 +180,12 @@ impl Planner<'_> {
     }
 
     /// Explains why an object must not be saved, although the server would accept it.
-    fn refusal(&self, object: &Object, current: Option<&Object>, state: &State) -> Option<String> {
+    fn refusal(
+        &self,
+        object: &Object,
+        current: Option<&Object>,
+        state: &RemoteState,
+    ) -> Option<String> {
         let (kind, name) = (object.kind.word(), &object.name);
         if self.remote.owned.contains(&object.key()) {
             return Some(format!(

@@ -3,7 +3,7 @@
 use super::directory::{self, kind_of};
 use super::local::{self, Objects};
 use super::object::{Content, File, Kind, Object, Problem};
-use super::remote::{self, State};
+use super::remote::{self, RemoteState};
 use super::{report, secrets};
 use crate::exit::{CliError, Exit};
 use crate::show::count_of;
@@ -131,7 +131,7 @@ fn changed_files(saved: &Object, existing: Option<&Object>) -> Vec<(File, bool)>
 }
 
 /// Warns of state that would make the files behave differently in another workspace.
-fn omission(object: &Object, state: &State) -> Option<String> {
+fn omission(object: &Object, state: &RemoteState) -> Option<String> {
     let (kind, name) = (object.kind.word(), &object.name);
     let unrecorded = "but files don't record that, so in a new workspace `apply` will";
     match (state.is_off, state.rollout) {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// What the server knows about an object besides its definition. Files don't express this, and `apply` keeps it.
 #[derive(Clone, Debug, Default)]
-pub(super) struct State {
+pub(super) struct RemoteState {
     /// The revision, or a journey's live version.
     pub revision: u64,
     pub rollout: Option<v1::Rollout>,
@@ -21,7 +21,7 @@ pub(super) struct State {
 /// A workspace as it is now.
 #[derive(Default)]
 pub(super) struct Remote {
-    pub objects: BTreeMap<Key, (Object, State)>,
+    pub objects: BTreeMap<Key, (Object, RemoteState)>,
     /// The revisions of the saved views.
     pub views: BTreeMap<String, u64>,
     /// The hooks and endpoints that belong to integrations, which are not among the objects.
@@ -55,7 +55,7 @@ fn is_html(content: &Content) -> bool {
 }
 
 impl Remote {
-    fn add(&mut self, kind: Kind, name: &str, mut content: Content) -> &mut (Object, State) {
+    fn add(&mut self, kind: Kind, name: &str, mut content: Content) -> &mut (Object, RemoteState) {
         secrets::make_relative(&mut content, self.home.as_deref());
         let path = match kind.folder() {
             None => format!("{}.yaml", kind.word()),
@@ -73,7 +73,7 @@ impl Remote {
             varies: false,
         };
         let entry = self.objects.entry(object.key());
-        entry.or_insert((object, State::default()))
+        entry.or_insert((object, RemoteState::default()))
     }
 
     async fn read_kind(&mut self, client: &Client, kind: Kind) -> Result<(), Error> {

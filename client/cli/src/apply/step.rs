@@ -1,7 +1,7 @@
 //! The request that saves, deletes or tests each kind of object. The same bytes are first rehearsed and then sent.
 
 use super::object::{Content, File, Kind, Object};
-use super::remote::State;
+use super::remote::RemoteState;
 use super::yaml::error_at;
 use super::{connections, settings};
 use bytes::Bytes;
@@ -126,7 +126,7 @@ macro_rules! request {
 
 impl Steps<'_> {
     /// Saves an object over `current`. Titles and views have their own methods.
-    pub fn save(&self, object: &Object, current: Option<&Content>, state: &State) -> Step {
+    pub fn save(&self, object: &Object, current: Option<&Content>, state: &RemoteState) -> Step {
         match object.content.clone() {
             Content::Text(text) => self.save_text(object, text, state),
             Content::Picture(data) => self.save_picture(&object.name, data),
@@ -252,7 +252,7 @@ impl Steps<'_> {
         })
     }
 
-    fn save_text(&self, object: &Object, text: String, state: &State) -> Step {
+    fn save_text(&self, object: &Object, text: String, state: &RemoteState) -> Step {
         let (name, note) = (object.name.clone(), self.note.to_owned());
         let expected_revision = Some(state.revision);
         match object.kind {
@@ -310,7 +310,7 @@ impl Steps<'_> {
         }
     }
 
-    fn publish(&self, journey: &Object, text: String, state: &State) -> Step {
+    fn publish(&self, journey: &Object, text: String, state: &RemoteState) -> Step {
         let request = request!(
             self,
             PublishRequest {

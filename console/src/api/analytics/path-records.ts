@@ -5,7 +5,7 @@ import { call } from "../core/client";
 import { toApiError } from "../core/errors";
 import { Paths } from "../generated/sojourn/v1/paths_pb";
 import type { Case, Reports } from "../path-reports";
-import { reportRequest, type Whose } from "./paths";
+import { reportRequest, type PathSource } from "./paths";
 
 /** Paths per request, which keeps a report well below the server's size limit. */
 const partSize = 10_000;
@@ -14,7 +14,7 @@ const timeout = 60_000;
 export const unlimited = 1_000_000_000;
 
 /** One report, which unlike those on a page fails if a shard is unavailable. Rejects with `Failed`. */
-export async function completeReport<K extends keyof Reports>(whose: Whose, name: K, config: object) {
+export async function completeReport<K extends keyof Reports>(whose: PathSource, name: K, config: object) {
   try {
     const answer = await call(Paths.method.report, reportRequest(whose, [name], config), undefined, timeout);
     if (answer.missingShards.length > 0)
@@ -26,7 +26,7 @@ export async function completeReport<K extends keyof Reports>(whose: Whose, name
 }
 
 /** All paths, most recently active first. Each customer is in one part, so live changes cannot repeat or skip a path. */
-export async function allCases(whose: Whose, expected: number): Promise<Case[]> {
+export async function allCases(whose: PathSource, expected: number): Promise<Case[]> {
   const count = Math.max(1, Math.ceil(expected / partSize));
   const parts: Case[][] = [];
   for (let part = 0; part < count; part++) {

@@ -42,7 +42,7 @@ async function ask(request: Request, signal: AbortSignal) {
 }
 
 /** Selects the paths that a report covers. The default is all recorded paths. */
-export interface Whose {
+export interface PathSource {
   workspace: string;
   of?: string;
   /** The text of an unpublished definition. */
@@ -72,13 +72,13 @@ export interface Whose {
   audience?: string;
 }
 
-/** The keys of `Whose.config`. Invalid JSON becomes a filter, which the server rejects with an explanation. */
-function baseOf({ config = "{}" }: Whose): { filter?: unknown; hide?: unknown; where?: unknown } {
+/** The keys of `PathSource.config`. Invalid JSON becomes a filter, which the server rejects with an explanation. */
+function baseOf({ config = "{}" }: PathSource): { filter?: unknown; hide?: unknown; where?: unknown } {
   const base: unknown = conditionOf(config);
   return typeof base === "object" && base !== null ? base : { filter: config };
 }
 
-function configOf(whose: Whose, config: object): string {
+function configOf(whose: PathSource, config: object): string {
   const base = baseOf(whose);
   const filter = [base.filter ?? [], conditionsOf(whose)].flat();
   const { hide = [], details, during } = whose;
@@ -96,7 +96,7 @@ function configOf(whose: Whose, config: object): string {
   });
 }
 
-export function reportRequest(whose: Whose, names: readonly string[], config: object): Request {
+export function reportRequest(whose: PathSource, names: readonly string[], config: object): Request {
   const { workspace, of = "", stages = "", version = 0, model = "", audience = "" } = whose;
   return {
     workspace,
@@ -114,7 +114,7 @@ export function reportRequest(whose: Whose, names: readonly string[], config: ob
 
 /** Several reports from one answer, so that their totals agree. */
 export function usePathReports<K extends keyof Reports>(
-  whose: Whose,
+  whose: PathSource,
   names: readonly K[],
   config: object = {},
   options: AskOptions = {},
@@ -131,7 +131,7 @@ export function usePathReports<K extends keyof Reports>(
 }
 
 /** A journey along these paths, or along the most frequent ones, with what it would do. */
-export function usePathDraft(whose: Whose, paths: readonly (readonly string[])[], goals: readonly string[]) {
+export function usePathDraft(whose: PathSource, paths: readonly (readonly string[])[], goals: readonly string[]) {
   const request = {
     workspace: whose.workspace,
     config: configOf(whose, { goals }),
