@@ -1,4 +1,4 @@
-//! The commands as a program of their own: shows how to embed them.
+//! Shows how to embed the CLI's commands in another program.
 
 use sojourn_client::cli::{Output, Standalone};
 use std::process::ExitCode;
@@ -9,7 +9,7 @@ async fn main() -> ExitCode {
     match Standalone::run(std::env::args(), &mut output).await {
         Ok(exit) => exit.into(),
         Err(usage) => {
-            // clap knows which stream a help text and which an error belongs to
+            // clap prints help to stdout and errors to stderr.
             let _ = usage.print();
             ExitCode::from(u8::try_from(usage.exit_code()).unwrap_or(2))
         }

@@ -1,4 +1,4 @@
-//! `sojourn cluster …` against a server with scripted answers: what is asked, what is shown, how it ends.
+//! Tests the requests, output and exit codes of `sojourn cluster …` against a server with scripted responses.
 
 use crate::world::{Server, World};
 use sojourn_client::cli::{Exit, Output, Standalone};

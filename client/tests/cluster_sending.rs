@@ -1,5 +1,5 @@
-//! Sending signals to several servers of which some move, die, hang or cannot be reached: straight to the owner where that
-//! can be, nothing lost, nothing twice, the order of each customer kept.
+//! Tests sending signals while shards move and nodes die, hang or are unreachable. Signals must go directly to their shard's
+//! owner where possible, and be applied exactly once, in order for each customer.
 
 #[path = "../../chaos-tests/src/scale.rs"]
 mod scale;
@@ -9,7 +9,7 @@ use sojourn_client::{Client, Code, Identifier, Outcome, Signal};
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
-/// How long anything may take in these tests.
+/// The timeout for any wait in these tests.
 const LONG: Duration = Duration::from_secs(60);
 
 fn signal(customer: &str, id: impl Into<String>) -> Signal {
@@ -27,7 +27,7 @@ async fn client(servers: &[&Server], deadline: Duration) -> Client {
         .expect("one of them is there")
 }
 
-/// One number after another that looks like chance and is the same in every run.
+/// Returns a deterministic pseudo-random number.
 fn mixed(seed: u64, number: u64) -> u64 {
     let mut x = seed ^ number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -35,7 +35,7 @@ fn mixed(seed: u64, number: u64) -> u64 {
     x ^ (x >> 31)
 }
 
-/// Sends `count` signals of `customers` customers, pipelined; the ids in their order for each customer.
+/// Pipelines `count` signals across `customers` customers. Returns each customer's signal IDs in the order sent.
 async fn send_many(
     client: &Client,
     prefix: &str,
@@ -66,7 +66,7 @@ async fn until(what: &str, mut holds: impl FnMut() -> bool) {
     }
 }
 
-/// Sends until everything goes straight: the client has learnt the topology and reached every owner.
+/// Sends signals until all of them go directly to their owners, which shows that the client has learnt the topology.
 async fn straight(world: &World, client: &Client, round: &str) {
     let deadline = Instant::now() + LONG;
     for number in 0.. {
@@ -108,7 +108,7 @@ async fn who_is_not_the_owner_says_who_is_and_that_one_is_asked() {
     world.owners(&[1]);
     let client = client(&[&servers[0]], Duration::from_secs(10)).await;
     straight(&world, &client, "first").await;
-    // the servers know that it has moved, and have not announced it yet
+    // Move the shard without notifying the client.
     world.state().topology.owners = vec![2];
     let customer = Identifier::new("id", "ada");
     let deadline = Instant::now() + LONG;
@@ -125,7 +125,7 @@ async fn who_is_not_the_owner_says_who_is_and_that_one_is_asked() {
         }
         assert!(Instant::now() < deadline);
     }
-    // to no known node: reported as it is, and nothing is in doubt
+    // If the shard has no owner, the client returns the server's error, and the outcome is not unknown.
     world.owners(&[0]);
     let short = client.with_deadline(Duration::from_secs(2));
     let error = short.receipt(&customer, "t", "1").await;
@@ -171,9 +171,9 @@ async fn an_address_that_leads_to_another_cluster_is_not_used() {
     other.state().topology.name = "another".to_owned();
     let strangers: Vec<Server> = (1..=2).map(|id| other.join(id)).collect();
     other.owners(&[1, 2]);
-    // as through a tunnel, behind which an address means something else
+    // Node 2's advertised address leads to another cluster, as can happen through a tunnel.
     world.advertise(2, &strangers[1].address.to_string());
-    // and this one is a node of the cluster, but not the one that it is advertised as
+    // Node 3's advertised address leads to the right cluster, but to node 1.
     world.advertise(3, &servers[0].address.to_string());
     world.owners(&[1, 2, 3, 1]);
     let client = client(&[&servers[0]], LONG).await;
@@ -197,7 +197,7 @@ async fn a_node_that_dies_under_load_is_passed_over() {
             async move { send_many(&client, "c", 20_000, 500).await }
         });
         until("nothing arrives", || world.applied() > 2_000).await;
-        // home, and the owner of half of all: first it dies, a while later its shards have other owners
+        // Kill the client's default node, which owns half of the shards. They get new owners only later.
         drop(servers.pop());
         let before = world.applied();
         if forwards {
@@ -235,7 +235,7 @@ async fn order_and_once_only_survive_owners_that_move_and_streams_that_break() {
         let mut moved_at = (0, Instant::now());
         while !sending.is_finished() {
             let asked = world.requests();
-            // after so many requests, and also when all wait for a shard without an owner
+            // Move the shards every 200 requests, or after 100 ms in case every signal is waiting for a shard with no owner.
             if asked >= moved_at.0 + 200 || moved_at.1.elapsed() > Duration::from_millis(100) {
                 moved_at = (asked, Instant::now());
                 moves += 1;
@@ -280,7 +280,7 @@ async fn an_address_that_cannot_be_reached_is_gone_round() {
     let world = World::faultless();
     world.state().topology.forwards = true;
     let servers: Vec<Server> = (1..=3).map(|id| world.join(id)).collect();
-    // a port that was free a moment ago, at an address where nothing else asks for one, and what is no address at all
+    // Node 2 advertises a closed port on an otherwise unused loopback address, and node 3 a malformed address.
     let nowhere = std::net::TcpListener::bind("127.0.1.2:0")
         .and_then(|l| l.local_addr())
         .expect("a port is free");

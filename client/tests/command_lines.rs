@@ -1,4 +1,4 @@
-//! Command lines: what is understood, and what is reported when it is not.
+//! Tests command-line parsing and usage errors.
 
 use clap::{CommandFactory as _, Parser as _};
 use sojourn_client::cli::{Exit, Output, Standalone};
@@ -72,7 +72,7 @@ fn command_lines_that_are_understood() {
     }
 }
 
-/// The first line is what is wrong; the exit code of all is 2.
+/// Each invalid command line exits with code 2, and states the problem on the first line.
 #[test]
 fn command_lines_that_are_not() {
     let cases = [
@@ -155,7 +155,7 @@ async fn run_line(line: &str) -> (Exit, String, String) {
 
 #[tokio::test]
 async fn a_server_that_is_not_there_is_exit_4_and_says_what_to_do() {
-    // a port that was free a moment ago, at an address where nothing else asks for one
+    // Find a closed port, on a loopback address that no test server listens on.
     let port = std::net::TcpListener::bind("127.0.1.2:0")
         .and_then(|l| l.local_addr())
         .expect("a port is free")

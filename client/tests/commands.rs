@@ -1,4 +1,4 @@
-//! Commands against a server that fails, and offline: what they say and how they end.
+//! Tests the output and exit codes of commands, both offline and against a fault-injecting server.
 
 mod files;
 mod offline_audiences;
@@ -50,7 +50,7 @@ impl Folder {
     }
 }
 
-/// By customer, the ids of [`csv`] in the order of the file.
+/// Returns each customer's signal IDs in the order in which [`csv`] writes them.
 fn order(rows: usize, customers: usize) -> HashMap<String, Vec<String>> {
     let mut order: HashMap<String, Vec<String>> = HashMap::new();
     for row in 0..rows {
@@ -60,7 +60,7 @@ fn order(rows: usize, customers: usize) -> HashMap<String, Vec<String>> {
     order
 }
 
-/// `rows` rows of `customers` customers.
+/// Builds a CSV file whose rows cycle through `customers` customers.
 fn csv(rows: usize, customers: usize) -> String {
     let mut text = String::from("id,app,act\n");
     for row in 0..rows {
@@ -144,7 +144,7 @@ async fn a_server_that_dies_ends_the_import_with_4_and_it_goes_on_later() {
     assert!(first < 30_000);
     assert_eq!(folder.names(), ["a.csv", "a.csv.sojourn-import"]);
 
-    // another mapping must not go on where this one stopped
+    // The import must not resume with a different mapping.
     let (exit, _, talk) = import(&url, &file, &["--type-prefix", "x."]).await;
     assert_eq!(exit, Exit::Unreachable, "no server is there yet: {talk}");
     let _again = Server::at(&world, address);
@@ -152,7 +152,7 @@ async fn a_server_that_dies_ends_the_import_with_4_and_it_goes_on_later() {
     assert_eq!(exit, Exit::No);
     assert!(talk.contains("belongs to another mapping"), "{talk}");
 
-    // nor must an import go on into a cluster that has none of its rows
+    // The import must not resume into a different cluster, which lacks the earlier rows.
     world.state().admin.status.cluster = "another".to_owned();
     let (exit, _, talk) = import(&url, &file, &[]).await;
     assert_eq!(exit, Exit::No);
@@ -173,7 +173,7 @@ async fn a_server_that_dies_ends_the_import_with_4_and_it_goes_on_later() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn an_import_that_is_broken_off_leaves_each_customer_in_order() {
-    // few customers: at any moment many rows wait behind an earlier one of their customer
+    // With few customers, many rows are always queued behind an earlier row of the same customer.
     let world = World::faultless();
     let server = Server::start(&world);
     let folder = Folder::new();
@@ -419,7 +419,7 @@ async fn journeys_are_checked_tried_and_drawn_offline() {
 async fn a_simulation_gives_the_same_report_each_time() {
     let folder = Folder::new();
     let journey = folder.file("tiny.yaml", JOURNEY).display().to_string();
-    // in disorder: the simulation goes by the times
+    // The rows are out of order, so the simulation must sort them by time.
     let events = "id,time,app,act\n\
                   2,2026-01-02T00:00:00Z,a,paper.came\n\
                   1,2026-01-01T00:00:00Z,a,form.sent\n\
@@ -565,7 +565,7 @@ async fn a_bench_of_a_cluster_asks_each_owner() {
         }
     }
     let (straight, astray) = world.ways();
-    // but the customers that were started before the topology was known
+    // The signals that start the executions may reach the wrong node, because the topology is not known yet.
     assert!(
         straight > 0 && astray <= 3 * 400,
         "{straight} straight, {astray} astray"

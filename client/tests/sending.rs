@@ -1,4 +1,4 @@
-//! Sending signals to a server that fails: nothing is lost, nothing happens twice, the order of each customer stays.
+//! Tests that signals are applied exactly once, in order for each customer, when the server fails.
 
 use crate::world::{Fault, Server, World};
 use sojourn_client::{Client, Code, Outcome, Signal};
@@ -19,7 +19,7 @@ async fn client(server: &Server, deadline: Duration) -> Client {
         .expect("the server is there")
 }
 
-/// One number after another that looks like chance and is the same in every run.
+/// Returns a deterministic pseudo-random number.
 fn mixed(seed: u64, number: u64) -> u64 {
     let mut x = seed ^ number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
     x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -27,7 +27,7 @@ fn mixed(seed: u64, number: u64) -> u64 {
     x ^ (x >> 31)
 }
 
-/// Sends `count` signals of `customers` customers, pipelined; the ids in their order for each customer.
+/// Pipelines `count` signals across `customers` customers. Returns each customer's signal IDs in the order sent.
 async fn send_many(
     client: &Client,
     count: usize,
@@ -109,7 +109,7 @@ async fn no_answer_is_unknown_and_the_same_id_again_gets_the_first_answer() {
         matches!(&outcome, Outcome::Unknown(e) if e.is_unknown()),
         "{outcome:?}"
     );
-    // the stream is still open and the signal is still asked for on it: a new client asks again
+    // The first client is still waiting for a response on its stream, so resend the signal from a new client.
     let again = Client::connect(server.url())
         .await
         .expect("the server is there");
@@ -173,7 +173,7 @@ async fn overload_to_the_end_of_the_deadline_is_an_error_and_nothing_happened() 
 
 #[tokio::test]
 async fn no_server_is_unreachable_at_once_and_within_the_deadline() {
-    // a port that was free a moment ago, at an address where nothing else asks for one
+    // Find a closed port, on a loopback address that no test server listens on.
     let address = std::net::TcpListener::bind("127.0.1.2:0")
         .and_then(|l| l.local_addr())
         .expect("a port is free");
@@ -224,7 +224,7 @@ async fn the_last_client_gone_still_answers_what_was_handed_over() {
     assert!(matches!(pending.await, Ok(Outcome::Done(_))));
 }
 
-/// Applications spawn what the SDK gives them: every future must be able to move between threads.
+/// The SDK's futures must be `Send`, so that applications can spawn them.
 #[tokio::test]
 async fn everything_can_be_spawned() {
     use futures::StreamExt as _;

@@ -1,5 +1,5 @@
-//! A small server of the public services that remembers what it applied and fails on request: a fault injector.
-//! It runs in a runtime of its own, so that stopping it breaks its connections as a kill would.
+//! A mock server for the public services, which records the signals that it applies and injects faults. It has its own runtime,
+//! so that stopping it breaks its connections just as killing a process would.
 
 mod admin;
 pub mod cluster;
@@ -21,42 +21,42 @@ use tokio_stream::Stream;
 use tokio_stream::wrappers::UnboundedReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
 
-/// What happens to one arriving signal.
+/// The fault to inject for an incoming signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// It is applied and answered.
+    /// Apply the signal and return its receipt.
     None,
-    /// It is not applied: overloaded.
+    /// Reject the signal with an overload error.
     Overload,
-    /// The same, and the client is asked to wait for a minute.
+    /// Like `Overload`, but ask the client to wait for a minute.
     LongOverload,
-    /// It is not applied, and the stream ends.
+    /// End the stream without applying the signal.
     BreakBefore,
-    /// It is applied, and the stream ends without an answer.
+    /// Apply the signal, then end the stream without responding.
     BreakAfter,
-    /// It is applied and never answered.
+    /// Apply the signal, but never respond.
     Silent,
-    /// It is not a valid signal.
+    /// Reject the signal as invalid.
     Invalid,
-    /// The server does not know what became of it; it was applied.
+    /// Apply the signal, but report its outcome as unknown.
     Unknown,
 }
 
 type Plan = Box<dyn Fn(u64, &v1::Signal) -> Fault + Send>;
 
-/// What outlives the server.
+/// The state that the mock servers share. It survives their restarts.
 #[derive(Clone)]
 pub struct World(Arc<Mutex<State>>, Arc<tokio::sync::watch::Sender<u64>>);
 
 pub struct State {
-    /// By customer, the ids in the order in which they were applied.
+    /// Each customer's signal IDs, in the order in which they were applied.
     pub applied: HashMap<String, Vec<String>>,
     receipts: HashMap<(String, String), v1::Receipt>,
-    /// Signals that arrived, those sent again included.
+    /// The number of signals received, including retries.
     pub arrived: u64,
     plan: Plan,
     pub published: HashMap<String, String>,
-    /// What a list of executions shows.
+    /// The executions that a list request returns.
     pub executions: Vec<v1::Execution>,
     pub admin: Admin,
     pub topology: Topology,
@@ -87,7 +87,7 @@ impl World {
             .unwrap_or_else(std::sync::PoisonError::into_inner)
     }
 
-    /// How many signals were applied, each once.
+    /// The number of distinct signals that were applied.
     pub fn applied(&self) -> usize {
         self.state().applied.values().map(Vec::len).sum()
     }
@@ -140,13 +140,13 @@ impl World {
 }
 
 impl State {
-    /// What a signal was answered when it was applied.
+    /// Returns the original receipt of a signal that was applied.
     pub fn receipt(&self, source: &str, id: &str) -> Option<v1::Receipt> {
         let key = (source.to_owned(), id.to_owned());
         self.receipts.get(&key).cloned()
     }
 
-    /// The first signal of a customer starts, every other moves; the same again is a duplicate.
+    /// Applies a signal. A customer's first gets the fate `started`, later ones get `moved`, and a repeated ID is a duplicate.
     fn apply(&mut self, signal: &v1::Signal) -> v1::Receipt {
         let key = (signal.source.clone(), signal.id.clone());
         if let Some(first) = self.receipts.get(&key) {
@@ -278,7 +278,7 @@ impl signals_server::Signals for Node {
     }
 }
 
-/// A server of a world. Dropping it breaks all connections at once.
+/// A mock server backed by a [`World`]. Dropping it breaks all connections at once.
 pub struct Server {
     pub address: SocketAddr,
     runtime: Option<tokio::runtime::Runtime>,
@@ -289,7 +289,7 @@ impl Server {
         Server::at(world, Server::anywhere())
     }
 
-    /// Any port of a loopback address of its own: nothing else is given it after this one is gone.
+    /// Returns a fresh loopback address with port 0, so that no other test takes over the port after the server stops.
     pub fn anywhere() -> SocketAddr {
         static COUNT: AtomicU8 = AtomicU8::new(1);
         let [.., a, b] = std::process::id().to_be_bytes();
@@ -297,12 +297,12 @@ impl Server {
         ([127, a | 0x80, b, c.clamp(1, 254)], 0).into()
     }
 
-    /// At the address of an earlier one.
+    /// Starts a standalone server at this address, for example to restart one that was stopped.
     pub fn at(world: &World, address: SocketAddr) -> Server {
         Server::of_node(world, 0, address)
     }
 
-    /// Of this node of a cluster; 0: of none.
+    /// Starts a server as cluster node `id`, or as a standalone server if `id` is 0.
     pub fn of_node(world: &World, id: u64, address: SocketAddr) -> Server {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(1)
@@ -360,7 +360,7 @@ fn absent<T>() -> Result<Response<T>, Status> {
     Err(Status::unimplemented("not part of this world"))
 }
 
-/// Enough of it to publish and to look whether something is published.
+/// Implements only enough of the service to publish a journey and check that it exists.
 #[tonic::async_trait]
 impl journeys_server::Journeys for World {
     async fn get_daily_counts(

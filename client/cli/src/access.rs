@@ -218,7 +218,7 @@ fn listed(names: &[String], otherwise: &str) -> String {
     }
 }
 
-/// Formats a time that is absent if something never happens or never has.
+/// Formats a time, or `never` for `None`.
 fn time_or_never(time: Option<i64>) -> String {
     time.map_or_else(|| "never".to_owned(), |_| show::time(time))
 }

@@ -130,7 +130,7 @@ async fn prepare(
     let (mut client, mut plan) = check_directory(args, args.on_drift, global).await?;
     let asks = args.on_drift.is_none() && !args.dry_run && output.is_interactive();
     let mut answered = Vec::new();
-    // An answer can take a long time, and covers only the changes that were listed.
+    // The workspace can change while the prompt is open, so plan again after each answer, and ask about any new drift.
     while asks && plan.drift.iter().any(|drift| !answered.contains(drift)) {
         answered = plan.drift;
         for drift in &answered {
@@ -179,7 +179,7 @@ async fn check_directory(
         .iter()
         .any(|c| c.action == Some(Action::Delete))
     {
-        // What would be deleted may be defined in a file that was skipped.
+        // Skipped files become errors, because one of them may define an object that --prune is about to delete.
         for skipped in &mut unread.problems {
             skipped.detail.warning = false;
             skipped.detail.help =
@@ -253,7 +253,7 @@ async fn execute(
             }
             Err(error) => {
                 plan.problems.push(change.failure(&error.text));
-                // Saving an integration takes several changes, of which only the last may have failed.
+                // The server saves an integration in several steps, so a failure may leave it partly saved.
                 let exit = match error.exit {
                     Exit::No if change.kind == Kind::Integration.word() => Exit::Unknown,
                     exit => exit,
@@ -280,7 +280,7 @@ async fn execute(
     (statuses, failure)
 }
 
-/// Records the objects that now match the directory, also after a run that stopped partway.
+/// Records the fingerprints of the objects that now match the directory, even if the run stopped partway.
 async fn record(
     client: &Client,
     plan: &mut Plan,
@@ -303,7 +303,7 @@ async fn record(
 /// Sends one change, and returns its warnings.
 async fn send(client: &Client, change: &Change) -> Result<Vec<Problem>, Error> {
     let client = match change.action {
-        // The server first searches for anything that still needs the object.
+        // Deleting can be slow, because the server first searches for anything that still uses the object.
         Some(Action::Delete) => client.with_deadline(DEADLINE_MAX),
         _ => client.clone(),
     };
@@ -332,8 +332,8 @@ fn stopped(exit: Exit, applied: usize, all: usize) -> CliError {
     CliError::new(exit, text)
 }
 
-/// Applies files that a program has built in, given as their paths in a directory and their texts. The program's own tests
-/// have checked them, so this saves time by skipping the rehearsal and the journey tests.
+/// Applies definitions that are embedded in a program, given as pairs of relative path and content. The program's own tests
+/// have checked them, so this saves time by skipping the server's dry run and the journey tests.
 ///
 /// # Errors
 /// A file has an error, or a request fails.

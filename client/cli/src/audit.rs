@@ -221,7 +221,7 @@ async fn watch(client: &Client, filter: FilterArgs, output: &mut Output) -> Resu
     }
 }
 
-/// Prints one stream, and keeps its resume token in the request.
+/// Prints audit rows until the stream ends. Stores the latest resume token in `request`, for reconnecting.
 async fn follow(
     client: &Client,
     request: &mut v1::WatchAuditRequest,

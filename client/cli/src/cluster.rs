@@ -304,7 +304,7 @@ pub(super) async fn run(
         ClusterCommand::Upgrade(args) => return upgrade::run(&client, &args, output).await,
         ClusterCommand::Watch => return follow::watch(&client, output).await,
         ClusterCommand::Transfer(args) => {
-            // The owner waits for running attempts first.
+            // Allow a long deadline, because the current owner first waits for its running delivery attempts.
             let answer = client
                 .with_deadline(sojourn_sdk::DEADLINE_MAX)
                 .cluster_transfer(args.shard, args.to.id(&client).await?, args.by.name())

@@ -55,7 +55,7 @@ pub(super) fn to_json(email: Option<&Email>) -> Value {
     })
 }
 
-/// A customer's value must not control the terminal.
+/// Replaces control characters, so that customer data cannot inject terminal escape sequences.
 pub(super) fn printable(text: &str) -> String {
     let is_unsafe = |c: char| c.is_control() && c != '\n' && c != '\t';
     text.replace("\r\n", "\n").replace(is_unsafe, "\u{fffd}")

@@ -422,7 +422,7 @@ async fn list(
     };
     let condition = (condition != v1::ExecutionFilter::default()).then_some(condition);
     let order = args.order.map_or(v1::ExecutionOrder::Unspecified, order_of);
-    // Servers of every version understand the request's top-level fields.
+    // Use the top-level fields rather than `filter` where possible, because older servers understand them too.
     let mut all = std::pin::pin!(client.list_by(v1::ListExecutionsRequest {
         journey: f.journey.clone().unwrap_or_default(),
         stage: f.stage.unwrap_or_default(),
@@ -475,7 +475,7 @@ async fn list(
         ]);
     }
     if let Some(journey) = f.journey.filter(|_| shown == 0) {
-        // The stream of executions has no place for the server's warnings, but a count does.
+        // The server may have a warning that explains the empty result. `list_by` drops warnings, so get them from a count.
         let filter = v1::ExecutionFilter {
             journeys: vec![journey],
             ..Default::default()
@@ -580,7 +580,7 @@ async fn watch(
     ))
 }
 
-/// With `named`, the entry names its execution, for output that mixes several.
+/// Prints a timeline entry. Set `named` to include the execution ID when the output mixes several executions.
 fn entry_out(entry: &v1::TimelineEntry, named: bool, output: &mut Output) {
     if output.json() {
         output.line(&json::timeline_entry(entry));

@@ -65,7 +65,7 @@ impl CliError {
         CliError::new(Exit::Usage, text)
     }
 
-    /// A failed command that has an ID, with which it can be repeated if its outcome is unknown.
+    /// Converts a failed command. If its outcome is unknown, the message says how to retry it with the same ID.
     pub fn of_command(error: Error, id: &str) -> CliError {
         let mut failed = CliError::from(error);
         if failed.exit == Exit::Unknown {
@@ -86,7 +86,7 @@ impl CliError {
 }
 
 impl From<Error> for CliError {
-    /// A command that failed.
+    /// Converts a failed write, whose outcome may be unknown.
     fn from(error: Error) -> CliError {
         if error.is_unknown() {
             let text = format!(
@@ -109,7 +109,7 @@ impl From<OpenError> for CliError {
     }
 }
 
-/// The error as a person should read it.
+/// Formats an error for the user, with the retry delay if the server is overloaded.
 fn readable(error: &Error) -> String {
     let mut text = error.to_string();
     if text.is_empty() {

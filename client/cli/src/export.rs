@@ -177,7 +177,7 @@ impl ExportArgs {
             let text = "--state and --output must be different files";
             return Err(CliError::usage(text));
         }
-        // Here `-` is a file's name, not stdin.
+        // Make the path absolute, so that `-` is read as a file name rather than as stdin.
         match std::path::absolute(path).and_then(|path| sojourn_formats::read_text(&path)) {
             Ok(text) if text.trim().is_empty() => Ok(None),
             Ok(text) => Ok(Some(text.trim().to_owned())),

@@ -222,7 +222,7 @@ fn counts_json(counts: &[HookCount]) -> Value {
     Value::Object(each.collect())
 }
 
-/// Senders write these texts, so they must not control the terminal.
+/// Replaces control characters, so that a webhook's sender cannot inject terminal escape sequences.
 fn plain(text: &str) -> String {
     text.replace(char::is_control, " ")
 }

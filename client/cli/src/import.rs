@@ -84,7 +84,7 @@ pub struct ImportArgs {
 
 /// Why an import of a file ended.
 enum End {
-    /// All rows have an answer.
+    /// Every row has a result.
     Complete,
     /// Ctrl-C.
     Interrupted,
@@ -202,7 +202,7 @@ pub(super) async fn run(
             break;
         }
     }
-    // The consent in a stream is known only now.
+    // Streamed input could not be scanned in advance, so print the consent notes that were found while sending it.
     for note in consent
         .notes()
         .iter()
@@ -262,7 +262,8 @@ pub(super) async fn run(
     Ok(exit)
 }
 
-/// Whether the rows describe people rather than events: they all have one type, and at least two other signs of a list.
+/// Guesses whether the file is a contact list rather than an event log. All rows must have the same type, and at least two
+/// other hints must apply, such as a type like `contact` or the lack of a time column.
 fn is_contact_list(mapping: &sojourn_formats::Mapping) -> bool {
     const PEOPLE: [&str; 7] = [
         "contact",
@@ -306,10 +307,11 @@ async fn send(
     let mut summaries = vec![Summary::default(); batch.files.len()];
     let mut fingerprint = mapping.fingerprint();
     if let Some(linked) = seen.linked.as_ref().filter(|_| batch.history) {
-        // History is sent group by group, so a row count is valid only for the same groups.
+        // History is sent one person at a time, so the saved row count is valid only if identifiers are still linked in the
+        // same way.
         fingerprint.push_str(&format!("-{:x}", linked.people.fingerprint()));
     }
-    // Only the receipts of all rows show how many executions would be woken.
+    // `--wake-at-most` needs every row's receipt to count the executions to wake, so it cannot resume partway.
     let can_resume = !args.no_resume && args.wake_at_most.is_none();
     let mut resume = match &batch.files[..] {
         [path] if can_resume && path.as_os_str() != "-" => Some(Resume::open(
@@ -317,7 +319,7 @@ async fn send(
             args.resume.as_deref(),
             &fingerprint,
             client.workspace(),
-            // A server that cannot name its cluster still accepts signals, so the state file is trusted.
+            // If the cluster's ID is unavailable, assume that the state file belongs to this cluster.
             &client.cluster_id().await.unwrap_or_default(),
             batch,
         )?),

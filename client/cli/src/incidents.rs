@@ -15,7 +15,7 @@ const SHOWN: usize = 10;
 /// The maximum number of executions with incidents to fetch.
 const ASKED: usize = 10_000;
 
-/// Counts by journey, place and message.
+/// Incident counts by journey, location in its definition, and message.
 #[derive(Debug, Default)]
 pub(super) struct Incidents {
     all: u64,
@@ -31,7 +31,7 @@ impl Incidents {
         }
     }
 
-    /// The most frequent first.
+    /// Returns the causes with their counts, most frequent first.
     fn sorted(&self) -> Vec<(&(String, String, String), u64)> {
         let mut kinds: Vec<_> = self
             .kinds

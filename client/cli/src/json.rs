@@ -134,7 +134,7 @@ fn action(action: &v1::Action) -> Value {
     }))
 }
 
-/// `CAUSE_KIND_SIGNAL` as `signal`.
+/// Converts a protobuf enum name such as `CAUSE_KIND_SIGNAL` to `signal`.
 pub(super) fn word(name: &str, prefix: &str) -> String {
     name.strip_prefix(prefix).unwrap_or(name).to_lowercase()
 }

@@ -321,7 +321,7 @@ pub async fn run(
     }
 }
 
-/// An async function is compiled in each crate that awaits it. Behind this box, the commands are compiled once, here.
+/// Boxes the future so that the commands are compiled once, here, instead of in every crate that awaits them.
 fn boxed<'a>(
     command: Command,
     global: &'a GlobalOpts,

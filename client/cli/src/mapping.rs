@@ -126,12 +126,12 @@ pub struct MappingArgs {
 }
 
 impl MappingArgs {
-    /// The mapping alone.
+    /// Returns only the column mapping from [`MappingArgs::settings`].
     pub(super) fn mapping(&self) -> Result<Mapping, CliError> {
         self.settings().map(|settings| settings.mapping)
     }
 
-    /// The settings of the mapping file, with the flags over them.
+    /// Returns the mapping file's settings, overridden by the flags.
     pub(super) fn settings(&self) -> Result<ReadSettings, CliError> {
         let (mut file, mut settings) = match &self.map {
             None => Default::default(),

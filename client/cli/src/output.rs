@@ -102,7 +102,7 @@ impl Output {
 
     /// Prints a diagnostic to stderr.
     pub fn talk(&mut self, text: impl std::fmt::Display) {
-        // when this fails there is nowhere left to report it
+        // If writing to stderr fails, there is nowhere to report it.
         let _ = writeln!(self.talk, "{text}");
     }
 }

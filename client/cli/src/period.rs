@@ -104,7 +104,8 @@ pub(crate) fn coming(text: &str) -> Result<TimeRange, String> {
     Ok(TimeRange { from: None, to })
 }
 
-/// Values without an offset are in UTC. A day at the end is included, and a time is not.
+/// Parses `FROM..TO` or a single day. Values without an offset are in UTC. `TO` is inclusive if it is a date, and exclusive if
+/// it is a time.
 fn range(text: &str) -> Result<TimeRange, String> {
     let is_day = matches!(text.parse(), Ok(TimeArg::Day(_)));
     let ends = text.split_once("..").or(is_day.then_some((text, text)));
@@ -150,7 +151,7 @@ mod tests {
             ("20261201", "2026-11-30T23:00:00Z", true),
             ("2026-12-01T10:00", "2026-12-01T09:00:00Z", true),
             ("2026-12-01 10:00:30", "2026-12-01T09:00:30Z", true),
-            // The clocks skip this time.
+            // This local time does not exist, because daylight saving time starts.
             ("2026-03-29T02:30", "2026-03-29T01:30:00Z", true),
             ("2026-12-01T10:00Z", "2026-12-01T10:00:00Z", false),
             (

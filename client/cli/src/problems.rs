@@ -6,7 +6,7 @@ use sojourn_proto::v1;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The number of similar warnings from which they are summarised.
+/// The minimum number of similar warnings that are summarised instead of printed in full.
 const REPEATS: usize = 3;
 
 /// A problem and its file, which may be empty.
@@ -85,7 +85,7 @@ fn difference(first: &Located, (file, p): &Located) -> String {
     words.join(" ")
 }
 
-/// `loan.yaml:12:5: error: stages[2].to: no such stage` and, below it, what to do.
+/// Formats a problem, as in `loan.yaml:12:5: error: stages[2].to: no such stage`, with any help on the next line.
 pub(crate) fn line(path: &Path, problem: &Problem) -> String {
     in_full(&locate(path, problem))
 }

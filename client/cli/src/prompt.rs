@@ -3,7 +3,7 @@
 use super::exit::{CliError, Exit};
 use std::io::{IsTerminal as _, Read as _, Write as _};
 
-/// Runs on its own thread, because the runtime would wait for a blocking task after Ctrl-C.
+/// Runs a blocking prompt on its own thread. With `spawn_blocking`, the runtime would wait for it after Ctrl-C.
 async fn read(
     ask: impl FnOnce() -> std::io::Result<String> + Send + 'static,
 ) -> Result<String, CliError> {

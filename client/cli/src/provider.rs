@@ -70,7 +70,7 @@ pub struct PutArgs {
     email_claim: Option<String>,
 }
 
-/// The claim may contain colons, and the value both colons and equals signs.
+/// Parses `CLAIM=VALUE:WORKSPACE:PROFILE`. The claim may contain colons, and the value both colons and equals signs.
 fn rule(text: &str) -> Result<LoginRule, String> {
     let parse = || {
         let (rest, profile) = text.rsplit_once(':')?;

@@ -64,7 +64,7 @@ pub(super) struct Flow {
 }
 
 impl Flow {
-    /// The moves that an earlier release did not count by transition.
+    /// The number of moves that are not attributed to a transition, because an older release recorded them.
     fn uncounted(&self) -> u64 {
         let counted: u64 = self.ways.iter().map(|way| way.count).sum();
         self.count.saturating_sub(counted)
@@ -143,10 +143,10 @@ impl Report {
         }
     }
 
-    /// Fetches a server's report. That counts all past incidents, so the open ones need a separate query.
+    /// Fetches a journey's report from the server. The report counts all past incidents, so open ones need a separate query.
     ///
     /// # Errors
-    /// There is no such journey, or no answer.
+    /// The journey does not exist, or the request fails.
     pub async fn of_server(
         client: &Client,
         journey: &str,

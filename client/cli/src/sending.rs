@@ -9,7 +9,7 @@ use sojourn_proto::v1::{SendingPause, SendingStatus};
 use sojourn_sdk::{Client, SendingScope};
 use std::time::Duration;
 
-/// The scope of the cluster's pause.
+/// The `workspace` value of a cluster-wide pause.
 const CLUSTER: &str = "*";
 /// How often a discard is checked for completion.
 const POLL: Duration = Duration::from_millis(200);
@@ -76,7 +76,7 @@ impl ScopeArgs {
         }
     }
 
-    /// The pause of exactly this scope.
+    /// Finds the pause that was set on this scope itself. For a workspace, this ignores a cluster-wide pause.
     fn pause<'a>(&self, status: &'a SendingStatus) -> Option<&'a SendingPause> {
         let mut pauses = status.pauses.iter();
         pauses.find(|pause| (pause.workspace == CLUSTER) == self.cluster)
@@ -164,7 +164,8 @@ async fn discard(client: &Client, args: &DiscardArgs, output: &mut Output) -> Re
     Ok(())
 }
 
-/// A partial count is only a warning, because it can also mean that counting timed out after a complete discard.
+/// Prints the status after a discard. A partial count is only a warning, because the discard may have been complete and only
+/// the count timed out.
 fn print_remaining(after: &SendingStatus, output: &mut Output) {
     print(after, output);
     if after.partial {

@@ -180,7 +180,7 @@ pub(super) fn cause(cause: Option<&v1::timeline_entry::Cause>) -> String {
     }
 }
 
-/// One event in a line.
+/// Describes an event in one line.
 pub(super) fn event(event: &v1::Event) -> String {
     use v1::event::What as W;
     let by = |by: Option<&v1::By>| match by {

@@ -66,7 +66,7 @@ pub(super) fn run(
     for path in &args.journeys {
         match journey::compile(path, output)? {
             Some(mut journey) => {
-                // Splits draw the same groups as they would on a server.
+                // Set the workspace, so that splits assign customers to the same groups as on a server.
                 if let Some(journey) = std::sync::Arc::get_mut(&mut journey) {
                     journey.workspace.clone_from(&global.workspace);
                 }
@@ -92,7 +92,7 @@ pub(super) fn run(
     simulation
         .check_audiences()
         .map_err(|why| CliError::usage(format!("{why}; pass its file with --audience FILE")))?;
-    // Customers compete for the places under a cap, so they cannot be simulated one after the other.
+    // Customers compete for the places under an entry cap, so they cannot be simulated one at a time.
     let mut rules = compiled.iter().flat_map(|journey| &journey.entry);
     let together = rules.any(|rule| rule.is_capped());
     let identity = identity(args).map_err(|why| CliError::usage(format!("--identity: {why}")))?;

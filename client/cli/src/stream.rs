@@ -165,7 +165,7 @@ fn lag(info: &EventStreamInfo) -> String {
     }
 }
 
-/// The last error and the last gap, in words.
+/// Describes the stream's last error, and the last period in which events may have expired undelivered.
 fn problems(info: &EventStreamInfo) -> [Option<String>; 2] {
     let time = |at| show::time(Some(at));
     let error = info.last_error.as_ref();

@@ -34,7 +34,7 @@ impl Table {
 
     /// Adds a row; cells beyond the columns are dropped, missing ones are empty.
     pub fn row<C: Into<String>>(&mut self, cells: impl IntoIterator<Item = C>) {
-        // a control character in a name must not move the cursor
+        // Replace control characters, so that a cell cannot move the terminal's cursor.
         let clean = |cell: String| {
             cell.chars()
                 .map(|c| if c.is_control() { '\u{fffd}' } else { c })

@@ -103,7 +103,7 @@ pub struct CompleteArgs {
 async fn logged_in_as(client: &Client) -> Result<Option<String>, CliError> {
     match client.who_am_i().await {
         Ok(caller) => Ok((caller.kind() == CallerKind::Person).then_some(caller.name)),
-        // The server is older than access control.
+        // The server predates access control.
         Err(error) if error.code() == Code::Unsupported => Ok(None),
         Err(error) => Err(CliError::reading(error)),
     }

@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 use sojourn_proto::v1;
 
-/// A time; null for none.
+/// Converts microseconds since the Unix epoch to an RFC 3339 string, or `None` to null.
 pub(crate) fn time(us: Option<i64>) -> Value {
     us.and_then(|us| Timestamp::from_microsecond(us).ok())
         .map_or(Value::Null, |t| Value::from(t.to_string()))

@@ -67,7 +67,7 @@ async fn one(program: Arc<[String]>, call: Call) -> Result<Value, String> {
         .envs(private_key_file().map(|file| ("SOJOURN_KEY_FILE", file)))
         .env("SOJOURN_JOURNEY", &call.journey)
         .env("SOJOURN_EXECUTION", &call.execution)
-        // The worker's own trace must not pass for the call's.
+        // Don't let the program inherit the worker's trace context and mistake it for the call's.
         .env_remove(TRACEPARENT)
         .envs((!call.traceparent.is_empty()).then_some((TRACEPARENT, &call.traceparent)))
         .env(

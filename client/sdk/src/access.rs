@@ -52,7 +52,7 @@ impl Client {
         }
     }
 
-    /// Reports whether the cluster requires credentials, and if not, who calls it without any.
+    /// Reports whether the cluster requires credentials. If it does not, the report lists the callers that send none.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -158,7 +158,7 @@ impl Client {
     /// Creates a token for a service account. The response has the only copy of its secret.
     ///
     /// # Errors
-    /// [`Code::NotFound`] if there is no such account, or [`Code::Invalid`] if the scope exceeds it.
+    /// [`Code::NotFound`] if there is no such account, or [`Code::Invalid`] if `scope` allows more than the account may do.
     pub async fn create_token(
         &self,
         account: &str,
@@ -250,7 +250,7 @@ impl Client {
     /// Deletes a custom profile. Returns false if it did not exist.
     ///
     /// # Errors
-    /// [`Code::Conflict`] if someone still has it.
+    /// [`Code::Conflict`] if the profile is still granted to someone.
     pub async fn delete_profile(&self, name: &str, actor: &str) -> Result<bool, Error> {
         let request = v1::DeleteProfileRequest {
             workspace: self.workspace.to_string(),

@@ -5,8 +5,8 @@ use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Has the server read a CSV file of people, and returns one page of its rows. Without `columns`, the server proposes
-    /// a use for each. The request's workspace is replaced by the client's.
+    /// Parses a CSV file of people on the server, and returns one page of its rows. If the request has no `columns`, the server
+    /// suggests a role for each column. The request's workspace is replaced by the client's.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the file cannot be read or is too large.
@@ -18,7 +18,7 @@ impl Client {
         self.call_patiently(rpc::audiences::Read, request).await
     }
 
-    /// Returns the identifiers and attributes in use, whose names the columns of a list should follow.
+    /// Returns the identifier and attribute names that the workspace already uses, for mapping the columns of a contact list.
     ///
     /// # Errors
     /// The caller may not read executions, or the server runs an earlier release.

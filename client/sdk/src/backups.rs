@@ -16,7 +16,9 @@ impl Client {
         prepared.await.map(drop)
     }
 
-    /// Pauses a shard's merges until its mark, and returns how many steps of merges it has applied.
+    /// Pauses customer merges in a shard until [`Client::backup_mark`] is called, for at most 10 seconds. Returns the number of
+    /// merge steps that the shard has applied. If marking then reports a different number, the backup could lose or duplicate a
+    /// customer, so pause and mark all shards again.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -36,7 +38,7 @@ impl Client {
         self.call_patiently(rpc::backups::Mark, request).await
     }
 
-    /// Reads a page of the retained state.
+    /// Reads a page of the state that [`Client::backup_mark`] retained.
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if the node that retained the state is gone. Start the backup again.

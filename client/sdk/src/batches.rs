@@ -8,9 +8,9 @@ use sojourn_proto::rpc;
 use sojourn_proto::v1::{self, batch_operation::Operation};
 use std::time::{Duration, Instant};
 
-/// How often [`Client::wait_for_batch`] asks.
+/// The polling interval while following a batch or broadcast.
 pub(crate) const POLL: Duration = Duration::from_millis(250);
-/// How long it keeps asking a cluster that does not respond.
+/// How long to keep polling while the cluster is unavailable.
 pub(crate) const OUTAGE: Duration = Duration::from_secs(120);
 
 /// What a batch does, and to which executions.
@@ -51,7 +51,8 @@ impl BatchSpec {
 }
 
 impl Client {
-    /// Checks that the cluster can filter by batch or audience, if `filter` does. An earlier release would select everything instead.
+    /// Fails if `filter` selects by batch or audience and the cluster does not support that. An older server would ignore those
+    /// fields, and select too many executions.
     pub(crate) async fn require_filter(&self, filter: &v1::ExecutionFilter) -> Result<(), Error> {
         if !filter.audiences.is_empty() {
             self.require_feature(Feature::Audiences, "filter by audience")
@@ -64,7 +65,7 @@ impl Client {
             .await
     }
 
-    /// Counts the executions that a batch would list, and changes nothing.
+    /// Counts the executions that a batch would select, without starting it.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the operation or the filter is invalid.
@@ -207,7 +208,7 @@ impl Client {
     /// Returns up to 1,000 of a batch's results, optionally only those with one outcome. Start with an empty `page_token`.
     ///
     /// # Errors
-    /// [`crate::Code::Conflict`] if the batch has not listed its executions, or its results are no longer kept.
+    /// [`crate::Code::Conflict`] if the batch has not selected its executions yet, or its results are no longer kept.
     pub async fn batch_results(
         &self,
         number: u64,

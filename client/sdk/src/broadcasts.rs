@@ -28,7 +28,7 @@ impl Client {
             .await
     }
 
-    /// Checks a broadcast and counts whom it would reach, which can take up to a minute. Nothing is stored.
+    /// Validates a broadcast and counts its recipients, which can take up to a minute. Nothing is stored.
     ///
     /// # Errors
     /// [`crate::Code::Invalid`] if the audience, template or topic does not exist, or the time has passed;
@@ -48,8 +48,8 @@ impl Client {
             .await
     }
 
-    /// Sends or schedules one email to each member of an audience. A name is sent once, so repeating the request is safe. Its
-    /// workspace is replaced by the client's.
+    /// Sends or schedules one email to each member of an audience. The broadcast's name acts as an idempotency key, so
+    /// repeating the request is safe. The request's workspace is replaced by the client's.
     ///
     /// # Errors
     /// As for [`Client::preview_broadcast`], or [`crate::Code::Conflict`] if there are more members than `at_most` or the name
@@ -66,7 +66,8 @@ impl Client {
             .await
     }
 
-    /// An earlier release would ignore these fields, and send to the whole audience.
+    /// Fails if the broadcast uses recipient options that the cluster does not support. An older server would ignore them, and
+    /// send to the whole audience.
     async fn require_choices(&self, content: &v1::BroadcastContent) -> Result<(), Error> {
         if content.everyone || !content.exclude.is_empty() || !content.resend_of.is_empty() {
             self.require_feature(Feature::BroadcastChoices, "choose these recipients")
@@ -140,7 +141,7 @@ impl Client {
         }
     }
 
-    /// Stops entering a broadcast's members, and holds the emails of those who have entered.
+    /// Pauses a broadcast. No more recipients are enrolled, and the unsent emails of those already enrolled are held.
     ///
     /// # Errors
     /// [`crate::Code::Conflict`] if it has ended.
@@ -150,7 +151,7 @@ impl Client {
             .await
     }
 
-    /// Continues a paused broadcast, optionally with a new ceiling.
+    /// Resumes a paused broadcast. `at_most` sets a new recipient limit, if the recipients have not been selected yet.
     ///
     /// # Errors
     /// As for [`Client::pause_broadcast`].

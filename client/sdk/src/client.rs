@@ -50,7 +50,7 @@ pub struct Client {
     /// Limits the bytes of signals that are awaiting a result.
     room: Arc<Semaphore>,
     trouble: LinkError,
-    /// Whether the cluster is known to import history.
+    /// Set once the cluster is known to support history imports, so that the check is not repeated.
     pub(crate) imports_history: Arc<AtomicBool>,
     pub(crate) ordering: Arc<Ordering>,
 }
@@ -149,8 +149,8 @@ impl Client {
         self.enqueue_in(signal, lanes, deadline).await
     }
 
-    /// Like `enqueue_until`, but the signal waits for the earlier signals in `lanes`, which the caller chooses. Without
-    /// lanes, it waits for those with the same first identifier.
+    /// Like `enqueue_until`, but with explicit ordering keys (`lanes`): the signal waits for every earlier signal that shares
+    /// one of them. If `lanes` is empty, the signal is ordered by its first identifier.
     #[doc(hidden)]
     pub async fn enqueue_in(
         &self,
@@ -188,7 +188,7 @@ impl Client {
         }
     }
 
-    /// Returns the reason that signals are waiting, if they are.
+    /// Returns the latest connection or server error that is delaying queued signals, if there is one.
     #[doc(hidden)]
     pub fn trouble(&self) -> Option<Error> {
         self.trouble.get().map(|e| e.at_server(&self.server))
@@ -266,7 +266,8 @@ impl Client {
             .await
     }
 
-    /// Like `call_once`, for a request that is already encoded. `sojourn apply` sends what it has rehearsed with this.
+    /// Like `call_once`, for a request that is already encoded. `sojourn apply` uses this to send the same bytes that it
+    /// checked with [`Client::rehearse`].
     #[doc(hidden)]
     pub async fn call_encoded(&self, path: &'static str, request: Bytes) -> Result<Bytes, Error> {
         self.boxed_attempts(path, None, request, RetryPolicy::Once)
@@ -284,7 +285,7 @@ impl Client {
         R::decode_response(response.await?).map_err(|status| Error::of_status(&status))
     }
 
-    /// An async function is compiled in each crate that awaits it. Behind this box, the retries are compiled once.
+    /// Boxes the future so that the retry loop is compiled once, here, instead of in every crate that awaits a call.
     fn boxed_attempts(
         &self,
         path: &'static str,
@@ -338,7 +339,7 @@ impl Client {
                     Error::of_status(&status).at_server(&node)
                 }
                 Some(Err(_)) | None => {
-                    // All calls prefer other nodes for a while.
+                    // Mark the node as failed, so that other calls also avoid it for a while.
                     self.nodes.failed(&node);
                     let waited = asked.elapsed().as_secs_f64();
                     let text = format!("{node} did not respond within {waited:.1} s");
@@ -367,7 +368,8 @@ impl Client {
             if !error.cause().is_empty() {
                 answer = Some(error.clone());
             }
-            // A retry with too little time left would turn a definite refusal into an unknown outcome.
+            // A retry with too little time left would time out, and the caller would get an unknown outcome instead of the
+            // definite refusal that we already have.
             let needed = answer
                 .as_ref()
                 .map_or(Duration::ZERO, |_| (self.deadline / 5).min(ATTEMPT_NEEDS));

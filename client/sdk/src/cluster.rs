@@ -53,7 +53,7 @@ impl Client {
             .await
     }
 
-    /// Resumes a restored cluster.
+    /// Starts a cluster that was restored from a backup and is still suspended.
     ///
     /// # Errors
     /// [`Code::Conflict`] if the cluster was not restored.

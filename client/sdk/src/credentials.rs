@@ -36,7 +36,7 @@ pub fn path() -> Option<PathBuf> {
 /// [`Code::Invalid`] if the file is malformed, or if it has a token for this server and other users can read it.
 pub fn find(server: &str) -> Result<Option<String>, Error> {
     let Some(path) = path() else { return Ok(None) };
-    // A service or `sudo` may run with a home directory that belongs to someone else.
+    // Treat an unreadable file as empty: a service or `sudo` may run with another user's home directory.
     let Ok(text) = fs::read_to_string(&path) else {
         return Ok(None);
     };
@@ -129,7 +129,7 @@ fn update<T>(path: &Path, change: impl FnOnce(&mut Contents) -> T) -> Result<T, 
 fn replace(path: &Path, contents: &Contents) -> io::Result<()> {
     let text = toml::to_string(contents).map_err(io::Error::other)?;
     let part = path.with_extension("part");
-    // An interrupted write may have left one behind.
+    // An interrupted write may have left the temporary file behind.
     let _ = fs::remove_file(&part);
     let mut file = private().create_new(true).open(&part)?;
     file.write_all(text.as_bytes())?;

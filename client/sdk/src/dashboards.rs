@@ -78,7 +78,8 @@ impl Client {
         Ok(response.await?.deliveries)
     }
 
-    /// An older server would ignore the filters, and return or send everything.
+    /// Fails if there are filters and the cluster does not support them. An older server would ignore them, and return or email
+    /// unfiltered results.
     async fn require_filters(&self, filters: &[v1::DashboardSelection]) -> Result<(), Error> {
         if filters.is_empty() {
             return Ok(());

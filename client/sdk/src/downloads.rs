@@ -4,7 +4,7 @@ use crate::client::Client;
 use crate::error::{Code, Error};
 use sojourn_proto::{rpc, v1};
 
-/// A server of an earlier release neither restricts nor records downloads.
+/// Treats `Unsupported` as success, because older servers neither restrict nor record downloads.
 fn started(result: Result<v1::StartDownloadResponse, Error>) -> Result<(), Error> {
     match result {
         Err(error) if error.code() != Code::Unsupported => Err(error),
@@ -17,7 +17,7 @@ impl Client {
     /// audience or batch, or empty.
     ///
     /// # Errors
-    /// The workspace restricts downloads and the caller lacks `customers.download`, or the row cannot be committed.
+    /// The workspace restricts downloads and the caller lacks `customers.download`, or the audit record cannot be written.
     pub async fn start_download(&self, list: v1::DownloadList, name: &str) -> Result<(), Error> {
         let request = v1::StartDownloadRequest {
             workspace: self.workspace.to_string(),

@@ -17,7 +17,7 @@ impl Client {
     /// Replaces the saved email settings. An empty password keeps the saved one, if the relay and user stay the same.
     ///
     /// # Errors
-    /// A setting is not valid, or the configuration has a relay.
+    /// A setting is invalid, or the server's configuration already sets an email relay.
     pub async fn put_email_setup(
         &self,
         settings: v1::EmailSettings,

@@ -1,4 +1,4 @@
-//! The `Endpoints` service, which tries an endpoint outside any journey.
+//! The `Endpoints` service, which previews and sends test requests to an endpoint without running a journey.
 
 use crate::client::Client;
 use crate::error::Error;

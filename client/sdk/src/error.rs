@@ -240,7 +240,7 @@ impl Error {
         }
     }
 
-    /// Converts a gRPC status. `sent` says whether the server may have seen the request.
+    /// Converts a gRPC status, and determines whether the server may have processed the request.
     #[doc(hidden)]
     pub fn of_status(status: &tonic::Status) -> Error {
         let mut error = Error::new(Code::of(status.code()), message(status));

@@ -1,11 +1,11 @@
-//! The `EventStreams` service, which posts moves and outcomes to endpoints.
+//! The `EventStreams` service, which posts journey events, such as transitions and outcomes, to endpoints.
 
 use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Lists the event streams with their status, by name.
+    /// Lists the event streams with their status, sorted by name.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -43,7 +43,7 @@ impl Client {
         Ok(response.deleted)
     }
 
-    /// Stops an event stream's delivery. Its events wait.
+    /// Pauses an event stream. New events are not delivered until it is resumed.
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if there is no such stream.
@@ -56,7 +56,7 @@ impl Client {
         self.call_patiently(rpc::eventstreams::Pause, request).await
     }
 
-    /// Continues an event stream's delivery. One that is failing retries immediately.
+    /// Resumes an event stream. If its deliveries are failing, it retries immediately.
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if there is no such stream.
@@ -70,7 +70,8 @@ impl Client {
             .await
     }
 
-    /// Delivers events again from a time, in microseconds since 1970, or from the oldest that is kept.
+    /// Rewinds an event stream, so that it redelivers the events since `to` (microseconds since the Unix epoch). `None` rewinds
+    /// to the oldest retained event.
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if there is no such stream, and [`crate::Code::Invalid`] if the time is in the future or

@@ -9,7 +9,7 @@ use sojourn_journey::reason::Reason;
 use sojourn_proto::v1;
 use std::sync::atomic::Ordering;
 
-/// Where a signal stands in its customer's imported history. See [`Signal::history`].
+/// Whether a signal is the last in its customer's imported history. See [`Signal::history`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum History {
     /// More of this customer's history follows. Their overdue timers wait for it.
@@ -19,8 +19,8 @@ pub enum History {
 }
 
 impl Signal {
-    /// Marks the signal as history. It is decided as of its own [time](Signal::time), and it causes no actions; neither do
-    /// timers that it makes overdue. Send each customer's history oldest first.
+    /// Marks the signal as imported history. It is processed as if it had arrived at its own [time](Signal::time), and it
+    /// triggers no actions. Timers that it makes overdue also fire without actions. Send each customer's history oldest first.
     ///
     /// Sending fails with [`Code::Unsupported`] if the cluster cannot import history yet.
     ///
@@ -80,8 +80,9 @@ impl Client {
         }
     }
 
-    /// Has a customer's live executions react once, with actions, to the values that imported history has left.
-    /// [`Receipt::awaiting_wake`] names those executions. Without this call, they react at their next live input.
+    /// Wakes a customer's live executions after a history import: they react once to the imported values, and run any resulting
+    /// actions. [`Receipt::awaiting_wake`] lists those executions. Without this call, they react at their next live signal or
+    /// timer.
     ///
     /// # Errors
     /// As [`Client::send`].
@@ -92,8 +93,8 @@ impl Client {
         }
     }
 
-    /// A level that the cluster has reached. A principal may lack permission to read the status, but exists only from the
-    /// level of access control on.
+    /// Returns a lower bound on the cluster's feature level. An authenticated caller may lack permission to read the cluster's
+    /// status, but being authenticated proves that the cluster has reached the level that added access control.
     async fn known_feature_level(&self) -> Result<u32, Error> {
         if self.who_am_i().await.is_ok_and(|me| me.principal != 0) {
             return Ok(Feature::AccessControl.min_level());
@@ -101,7 +102,8 @@ impl Client {
         Ok(self.cluster_status().await?.feature_level)
     }
 
-    /// Checks for a feature of level 9 or later, which an earlier release would ignore. `purpose` follows "cannot".
+    /// Fails unless the cluster supports `feature`, which must be of level 9 or later. Call this before sending fields that an
+    /// older server would ignore. `purpose` completes the error message "cannot …".
     #[doc(hidden)]
     pub async fn require_feature(&self, feature: Feature, purpose: &str) -> Result<(), Error> {
         let message = match Box::pin(self.who_am_i()).await?.feature_level {
@@ -115,7 +117,8 @@ impl Client {
         Err(Error::new(Code::Unsupported, message))
     }
 
-    /// Checks that the cluster imports history. An earlier release would ignore the mark and act on the signals.
+    /// Fails unless the cluster supports history imports. An older server would treat the signals as live and run their
+    /// actions.
     #[doc(hidden)]
     pub async fn require_history(&self) -> Result<(), Error> {
         // A cluster's feature level never falls.

@@ -20,7 +20,7 @@ impl Client {
         self.call(rpc::hookevents::Get, request).await
     }
 
-    /// Maps all of a hook's dropped events again and delivers them, and returns the totals. A dry run only counts them.
+    /// Replays all of a hook's dropped events through its current mapping, and returns the totals. A dry run only counts them.
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if the hook does not exist. After any other error, it is safe to call this again.

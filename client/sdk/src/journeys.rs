@@ -7,8 +7,8 @@ use sojourn_proto::{rpc, v1};
 /// The effect of deactivating a journey on its active executions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Deactivation {
-    /// Nothing moves. Signals and timers wait until the journey is activated again, but entries are refused. To let
-    /// them wait too, use [`Client::pause_journey`].
+    /// Executions stop moving, and their signals and timers wait until the journey is activated again. New entries are refused;
+    /// to queue them instead, use [`Client::pause_journey`].
     Hold,
     /// The journey is closed to entry, its signals are dropped and its timers wait.
     Drop,

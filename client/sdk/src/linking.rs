@@ -1,4 +1,4 @@
-//! The `Linking` service, which makes the identifiers of one person lead to one customer.
+//! The `Linking` service, which links a person's identifiers to a single customer.
 
 use crate::client::Client;
 use crate::error::{Code, Error};
@@ -7,8 +7,8 @@ use crate::signal::Identifier;
 use sojourn_proto::{rpc, v1};
 
 impl Client {
-    /// Turns linking on for the workspace, or changes its settings. A change may append names, but not remove or
-    /// reorder them.
+    /// Turns on identifier linking for the workspace, or changes its settings. A change may append identifier names, but not
+    /// remove or reorder them.
     ///
     /// # Errors
     /// [`Code::Invalid`] if the settings are invalid, or [`Code::Conflict`] if names were removed or reordered.
@@ -44,10 +44,10 @@ impl Client {
         Ok(found)
     }
 
-    /// Links identifiers as a signal that carries all of them would. The response lists those that conflict.
+    /// Links identifiers as if one signal had carried all of them. Conflicting identifiers are reported and left unlinked.
     ///
     /// # Errors
-    /// [`Code::Invalid`] unless there are at least two identifiers with different listed names.
+    /// [`Code::Invalid`] unless the identifiers use at least two different names from the workspace's identity settings.
     pub async fn link(
         &self,
         identifiers: &[Identifier],
@@ -63,7 +63,8 @@ impl Client {
         self.call_patiently(rpc::linking::Link, request).await
     }
 
-    /// Merges two customers, even if their identifiers conflict. The key of `into` survives unless it is weaker.
+    /// Merges two customers, even if their identifiers conflict. The merged customer keeps the key of `into`, unless the key of
+    /// `from` ranks higher in the workspace's identity settings.
     ///
     /// # Errors
     /// [`Code::NotFound`] if either customer does not exist, or [`Code::Conflict`] if they exceed a limit together.
@@ -126,8 +127,8 @@ impl Client {
         self.call_patiently(rpc::linking::Unlink, request).await
     }
 
-    /// Returns the key of the customer that each of up to 1,000 identifiers leads to. An unknown identifier is its own
-    /// key. Do not cache the result: a merge or an unlink changes it.
+    /// Resolves up to 1,000 identifiers to their customers' keys. An unknown identifier resolves to itself. Do not cache the
+    /// result: a merge or an unlink changes it.
     ///
     /// # Errors
     /// [`Code::Invalid`] if an identifier is invalid or there are too many.
@@ -154,8 +155,8 @@ impl Client {
             .await
     }
 
-    /// Counts, and with `apply` links, a page of the identifiers that signals carried before linking was turned on.
-    /// Paging works as in [`Client::conflicts`].
+    /// Scans one page of the identifiers that signals carried before linking was turned on. Links them if `apply` is true, and
+    /// otherwise only counts them. Paging works as in [`Client::conflicts`].
     ///
     /// # Errors
     /// [`Code::Conflict`] if linking is off.

@@ -26,7 +26,7 @@ impl Client {
         self.call_patiently(logins::UpdatePolicy, request).await
     }
 
-    /// Has a password reset link emailed to an address. It succeeds whether or not the address has an account.
+    /// Asks the server to email a password reset link. This succeeds whether or not the address has an account.
     ///
     /// # Errors
     /// The server has no email relay, or the policy does not allow it.
@@ -52,7 +52,7 @@ impl Client {
         self.call(logins::GenerateKey, request).await
     }
 
-    /// Describes the logged-in person's one-time codes.
+    /// Returns the status of the logged-in person's two-factor authentication (one-time codes).
     ///
     /// # Errors
     /// The caller is not a person.

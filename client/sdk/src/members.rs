@@ -76,7 +76,7 @@ impl Client {
         Ok(response.await?.sessions)
     }
 
-    /// Ends one of a person's sessions, or without an ID all of them.
+    /// Ends one of a person's sessions, or all of them if `id` is `None`.
     ///
     /// # Errors
     /// The person has access that the caller does not manage.

@@ -44,8 +44,8 @@ impl Client {
     /// server examine more of them.
     ///
     /// # Errors
-    /// [`crate::Code::NotFound`] if the journey or a version does not exist, or [`crate::Code::Invalid`] if the stage map
-    /// names an unknown stage. An occupied stage without a counterpart is reported in the response.
+    /// [`crate::Code::NotFound`] if the journey or a version does not exist, or [`crate::Code::Invalid`] if the stage map names
+    /// an unknown stage. A stage that has executions but no counterpart in the new version is reported in the response.
     pub async fn plan_migration(
         &self,
         journey: &str,

@@ -82,10 +82,10 @@ impl Nodes {
         })
     }
 
-    /// Connects to the seed that answers first, which becomes home.
+    /// Connects to all seeds concurrently, and makes the first one that responds the default node.
     ///
     /// # Errors
-    /// Why each of them did not.
+    /// If no seed responds, returns each address with the reason that it failed.
     pub async fn connect(&self, within: Duration) -> Result<(), Vec<(Address, String)>> {
         let several = self.seeds.len() > 1;
         let mut connecting: FuturesUnordered<_> = self
@@ -94,7 +94,8 @@ impl Nodes {
             .map(|seed| async move {
                 let connecting = async {
                     let channel = self.transport.connect(seed, within).await?;
-                    // The operating system still accepts connections for a suspended process.
+                    // Probe the node with a call, because the operating system still accepts connections for a suspended
+                    // process.
                     if several {
                         answers(channel.clone()).await?;
                     }
@@ -176,8 +177,8 @@ impl Nodes {
         known.find(|known| authority(known) == authority(&wanted))
     }
 
-    /// Picks the hash's owner, or else the home node, or else one that has not failed recently. Nodes in `avoid` are the last
-    /// resort.
+    /// Picks the owner of the customer with this hash, or else the default node, or else one that has not failed recently.
+    /// Nodes in `avoid` are the last resort.
     pub fn pick(&self, hash: Option<u64>, avoid: &[Address]) -> Address {
         let view = self.view();
         let now = Instant::now();
@@ -223,7 +224,7 @@ impl Nodes {
         (address, channel)
     }
 
-    /// Whether any node but these could be asked.
+    /// Whether there is a known node that is not in `than`.
     pub fn has_others(&self, than: &[Address]) -> bool {
         self.seeds
             .iter()

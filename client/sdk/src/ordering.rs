@@ -54,7 +54,8 @@ impl Ordering {
             .insert(workspace.clone(), Known { linking, asked });
     }
 
-    /// The settings as far as they are known, and whether the caller should fetch them.
+    /// Returns the cached settings, and whether the caller should refresh them. Only one caller per [`REFRESH`] period is told
+    /// to.
     fn get(&self, workspace: &Arc<str>) -> (Linking, bool) {
         let (mut all, now) = (self.lock(), Instant::now());
         let known = all.get(workspace);
@@ -72,8 +73,9 @@ impl Ordering {
 }
 
 impl Client {
-    /// The lanes in which a signal takes its turn: one for each identifier that may be linked. Empty if only the first
-    /// identifier counts. This never waits: until the settings arrive, every identifier counts.
+    /// Returns a signal's ordering keys (lanes): the hash of each identifier that may be linked. Signals that share a lane are
+    /// sent in order. An empty list orders the signal by its first identifier only. This never blocks: until the workspace's
+    /// identity settings have been fetched, every identifier gets a lane.
     pub(crate) fn lanes(&self, signal: &v1::Signal) -> Vec<u64> {
         if signal.identifiers.len() < 2 {
             return Vec::new();
@@ -81,7 +83,7 @@ impl Client {
         let (linking, is_stale) = self.ordering.get(&self.workspace);
         if is_stale {
             let client = self.clone();
-            // After a failure, a later signal asks again.
+            // If the fetch fails, a later signal triggers another.
             tokio::spawn(async move { drop(client.identity().await) });
         }
         let sent = || {

@@ -105,7 +105,8 @@ impl Client {
         Ok(response.await?.sessions)
     }
 
-    /// Ends one of the logged-in person's sessions, or without an ID all but this one. Returns how many were ended.
+    /// Ends one of the logged-in person's sessions or, if `id` is `None`, all except the current one. Returns how many were
+    /// ended.
     ///
     /// # Errors
     /// The caller is not a person.
@@ -169,7 +170,7 @@ impl Client {
         self.call_once(people::Grant, request).await
     }
 
-    /// Removes a person from a workspace, or with `delete_account` from all.
+    /// Removes a person from a workspace, or from all workspaces if `delete_account` is true.
     ///
     /// # Errors
     /// The person has permissions that the caller lacks, or is the last super administrator.
@@ -229,7 +230,7 @@ impl Client {
         Ok(response.await?.providers)
     }
 
-    /// Deletes a provider and ends the sessions of its people. Returns false if it did not exist.
+    /// Deletes a login provider and ends the sessions of the people who use it. Returns false if it did not exist.
     ///
     /// # Errors
     /// The caller lacks `cluster.access`, or no super administrator could log in afterwards.

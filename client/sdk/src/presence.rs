@@ -16,7 +16,7 @@ pub(crate) const WHILE_LISTENING: Duration = Duration::from_secs(5);
 /// The timeout of a probe.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
-/// Waits until a node does not answer any more.
+/// Probes a node at this interval, and returns once it stops responding.
 pub(crate) async fn lost(channel: Channel, every: Duration) {
     loop {
         tokio::time::sleep(every).await;
@@ -29,10 +29,10 @@ pub(crate) async fn lost(channel: Channel, every: Duration) {
     }
 }
 
-/// Whether the address responds at all, even with an error.
+/// Checks that a node responds. Any response other than `Unavailable` counts, even an error.
 ///
 /// # Errors
-/// Why nothing does.
+/// Returns the reason that the node is unavailable.
 pub(crate) async fn answers(channel: Channel) -> Result<(), String> {
     unavailable(channel)
         .await

@@ -33,7 +33,7 @@ impl Client {
             .await
     }
 
-    /// Like [`Client::export_customer`], with a choice of the records that carry the identifier.
+    /// Like [`Client::export_customer`], but `scope` selects which of the records that carry the identifier are exported.
     ///
     /// # Errors
     /// As for [`Client::export_customer`].
@@ -93,7 +93,8 @@ impl Client {
         self.erase_records(customer, "", command, options).await
     }
 
-    /// Like [`Client::erase_customer`], but reuses the search of [`Client::find_records`], which has no time limit.
+    /// Like [`Client::erase_customer`], but takes the `search_token` from [`Client::find_records`]. That search has no time
+    /// limit, whereas an erasure without a token searches for only half of its deadline.
     ///
     /// # Errors
     /// As for [`Client::erase_customer`].
@@ -135,7 +136,7 @@ impl Client {
         self.call_patiently(rpc::privacy::GetErasure, request).await
     }
 
-    /// Returns a page of the workspace's receipts, newest first. A `page_size` of 0 means 100.
+    /// Returns a page of the workspace's erasure receipts, newest first. A `page_size` of 0 means 100.
     ///
     /// # Errors
     /// No node responded.

@@ -15,7 +15,7 @@ impl Client {
         self.call_patiently(rpc::retention::Get, request).await
     }
 
-    /// Counts the customers that a period would erase now, in the whole workspace, and changes nothing.
+    /// Counts the customers that a retention period of `days` would erase now, in the whole workspace. Nothing is changed.
     ///
     /// # Errors
     /// A shard is unavailable, or the cluster is below feature level 9.
@@ -40,8 +40,8 @@ impl Client {
         }
     }
 
-    /// Sets the retention period, or removes it if `days` is 0. A first, shorter or paused period needs the `confirmation` of
-    /// [`Client::preview_retention`].
+    /// Sets the retention period for inactive customers, or removes it if `days` is 0. To set the first period, shorten it or
+    /// resume it after a restore, pass the `confirmation` from [`Client::preview_retention`].
     ///
     /// # Errors
     /// [`crate::Code::Conflict`] if the confirmation is missing, for another period or more than a day old.
@@ -71,7 +71,7 @@ impl Client {
             .await
     }
 
-    /// Counts the history that a period would delete now, in the whole workspace, and changes nothing.
+    /// Counts the history that a retention period of `days` would delete now, in the whole workspace. Nothing is changed.
     ///
     /// # Errors
     /// A shard is unavailable, or the cluster is below feature level 10.
@@ -94,8 +94,8 @@ impl Client {
         }
     }
 
-    /// Sets the period for history, or removes it if `days` is 0. A first, shorter or paused period needs the `confirmation` of
-    /// [`Client::preview_history_retention`].
+    /// Sets the retention period for history, or removes it if `days` is 0. To set the first period, shorten it or resume it
+    /// after a restore, pass the `confirmation` from [`Client::preview_history_retention`].
     ///
     /// # Errors
     /// As for [`Client::set_retention`].

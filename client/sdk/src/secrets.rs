@@ -4,7 +4,7 @@ use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
-/// Whose secrets a call concerns.
+/// Selects the workspace's secrets or the cluster's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SecretScope {
@@ -29,7 +29,7 @@ impl Client {
             .file)
     }
 
-    /// Lists secrets without their values, including those that something names but nobody has set.
+    /// Lists secrets without their values, including those that are referenced but not set.
     ///
     /// # Errors
     /// Fails if the request cannot be completed.
@@ -47,7 +47,8 @@ impl Client {
         }
     }
 
-    /// Creates a secret or replaces its value. Refer to it as `secret:NAME` wherever the file of a secret is expected.
+    /// Creates a secret or replaces its value. Refer to it as `secret:NAME` in any setting that takes the path of a secret
+    /// file.
     ///
     /// # Errors
     /// Fails if the nodes have no encryption key, or different ones.
@@ -107,7 +108,7 @@ impl Client {
         Ok(response?.removed)
     }
 
-    /// Encrypts the secrets of all workspaces again, under the first of the nodes' keys.
+    /// Re-encrypts the secrets of all workspaces with the first of the encryption keys that the nodes are configured with.
     ///
     /// # Errors
     /// Fails unless every node confirms that it has that key.

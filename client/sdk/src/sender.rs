@@ -17,13 +17,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 
-/// One response can hold a full window of receipts, each with many parts.
+/// The maximum size of a response. One response can hold the receipts for all signals in flight on a stream.
 pub(crate) const DECODE_MAX: usize = sojourn_proto::rpc::RESPONSE_BYTES;
 
 /// How often to check for waiting callers after all clients have been dropped.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// Runs until all clients are gone and all signals answered.
+/// Runs the sender until all clients have been dropped and no caller is waiting for a result.
 pub(crate) async fn run(
     nodes: Arc<Nodes>,
     mut submits: mpsc::Receiver<Submit>,

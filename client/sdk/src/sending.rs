@@ -4,7 +4,7 @@ use crate::client::Client;
 use crate::error::{Code, Error};
 use sojourn_proto::{rpc, v1};
 
-/// Whose outgoing messages a request concerns.
+/// Selects the outgoing messages of one workspace or of the whole cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum SendingScope {
@@ -39,7 +39,8 @@ impl Client {
         }
     }
 
-    /// Pauses outgoing messages. Once this returns, no attempt starts, except possibly on the `unconfirmed_shards`.
+    /// Pauses outgoing messages. Once this returns, no new delivery attempt starts, except possibly on the shards in the
+    /// response's `unconfirmed_shards`.
     ///
     /// # Errors
     /// The workspace does not exist, or the cluster has not reached feature level 9.
@@ -122,7 +123,8 @@ impl Client {
         ))
     }
 
-    /// Ends the hold, and returns whether there was one. Pauses that were set separately stay in force.
+    /// Ends the hold set by [`Client::cluster_hold`], and returns whether there was one. Pauses that were set separately stay
+    /// in force.
     ///
     /// # Errors
     /// The waiting messages are being discarded.
@@ -141,8 +143,8 @@ impl Client {
         Ok(is_held)
     }
 
-    /// Starts discarding the messages that wait for a pause, or only those of one journey in a paused workspace. The pause
-    /// stays in place, and [`Client::sending_status`] reports when the discard has finished.
+    /// Starts discarding the messages that a pause is holding back, or only those of one journey in a paused workspace. The
+    /// pause stays in place, and [`Client::sending_status`] reports when the discard has finished.
     ///
     /// # Errors
     /// The pause has changed since it was read, or a shard is unavailable.

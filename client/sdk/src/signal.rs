@@ -152,7 +152,8 @@ impl Signal {
         Ok(self)
     }
 
-    /// Has the signal refused if its customer was erased at or after this time, such as when you read their identifier.
+    /// Tells the server to refuse the signal if its customer was erased at or after `time`. Pass the time at which you read the
+    /// customer's identifier, so that the signal cannot recreate someone who has been erased since.
     pub fn unless_erased_since(mut self, time: Timestamp) -> Signal {
         self.wire.unless_erased_since = Some(time.as_microsecond());
         self

@@ -93,7 +93,7 @@ impl Client {
             not_after: None,
             topic: topic.to_owned(),
         };
-        // A server without topics would remove the full opt-out instead. It refuses this call.
+        // Fail first if the server does not support topics. It would ignore `topic` and remove the full opt-out.
         self.workspace_topics().await?;
         let answer = self.call_patiently(rpc::suppressions::Remove, request);
         Ok(answer.await?.removed)

@@ -72,7 +72,7 @@ impl Client {
         self.call_patiently(rpc::tasks::Complete, request).await
     }
 
-    /// Reports where [`Client::complete_task`] would take the customer now. Changes nothing.
+    /// Previews the effect of [`Client::complete_task`] on the customer's journey, without changing anything.
     ///
     /// # Errors
     /// As [`Client::complete_task`].

@@ -120,8 +120,8 @@ impl Client {
         Ok(answer.await?.deleted)
     }
 
-    /// Renders a template with the code that sends it. Check `error` in the response: if it is not empty, sending would
-    /// fail. The request's `workspace` is replaced by this client's.
+    /// Renders a template exactly as it would be sent. Check `error` in the response: if it is not empty, sending would fail.
+    /// The request's `workspace` is replaced by this client's.
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if the template, customer or execution does not exist.
@@ -151,11 +151,11 @@ impl Client {
         self.call_once(rpc::templates::SendTest, request).await
     }
 
-    /// The mail that `dev` and `demo` collect when there is no relay, newest first and without bodies. Only messages whose
-    /// recipient contains `to` are listed. A `limit` of 0 means 100.
+    /// Lists the emails that `sojourn dev` and `sojourn demo` capture when there is no relay, newest first and without bodies.
+    /// Only messages whose recipient contains `to` are listed. A `limit` of 0 means 100.
     ///
     /// # Errors
-    /// When no server answers.
+    /// Fails if the request cannot be completed.
     pub async fn inbox(&self, to: &str, limit: u32) -> Result<v1::ListInboxResponse, Error> {
         let request = v1::ListInboxRequest {
             workspace: self.workspace.to_string(),
@@ -165,7 +165,7 @@ impl Client {
         self.call(rpc::templates::ListInbox, request).await
     }
 
-    /// One whole message from the inbox.
+    /// Returns a message from [`Client::inbox`], including its body.
     ///
     /// # Errors
     /// [`crate::Code::NotFound`] if there is no such message.

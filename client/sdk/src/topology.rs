@@ -17,7 +17,7 @@ use tokio::sync::watch;
 
 /// How long to wait for a node's first topology before trying another node.
 const FIRST: Duration = Duration::from_secs(5);
-/// When to ask again after a node did not know the service or rejected the credentials.
+/// The retry delay after a node reports that it does not support topology watches, or rejects the credentials.
 const LATER: Duration = Duration::from_secs(30);
 /// The initial delay before rechecking an unreachable advertised address. It doubles up to 32 s.
 const CHECK_AGAIN: Duration = Duration::from_secs(1);
@@ -93,7 +93,7 @@ impl View {
         self.owner_of(slice(hash, self.owners.len()))
     }
 
-    /// All nodes that may be asked.
+    /// The addresses of all nodes in this view.
     pub fn all(&self) -> impl Iterator<Item = &Address> {
         self.nodes.values()
     }
@@ -105,7 +105,8 @@ impl View {
     }
 }
 
-/// Listens to one node after another until no client uses the nodes any more.
+/// Keeps `view` current by following one node's topology stream, and switches to another node when that stream ends. Returns
+/// once the client and all its clones have been dropped.
 pub(crate) async fn watch(nodes: Weak<Nodes>, view: watch::Sender<Arc<View>>) {
     let Some(reach) = nodes.upgrade().map(|nodes| nodes.transport().reach) else {
         return;
@@ -171,12 +172,13 @@ impl Ended {
     }
 }
 
-/// A node as the topology names it.
+/// A node's ID and advertised address.
 type Named = (u64, Address);
 type Check = Pin<Box<dyn Future<Output = (Named, Option<Channel>)> + Send>>;
 
-/// Uses a node's advertised address only after the right node of the right cluster has responded there. The address may be
-/// unreachable or lead elsewhere: through a tunnel, `127.0.0.1` is another machine.
+/// Tracks the topology, and publishes an advertised address only after the expected node of the expected cluster has responded
+/// there. The address may be unreachable or lead elsewhere: for a client behind a tunnel, an advertised `127.0.0.1` is the
+/// client's own machine.
 struct Watcher {
     nodes: Weak<Nodes>,
     reach: Reach,

@@ -113,7 +113,8 @@ pub(crate) enum Reach {
     AsAdvertised,
     /// Only with TLS, because the caller asked for `https://`.
     Tls,
-    /// Not at all, because only the admin socket identifies its caller. Its node forwards every request.
+    /// Only through the node behind the admin socket, which forwards every request. The socket is what authenticates the
+    /// caller, so direct connections to other nodes are not used.
     Socket,
 }
 
@@ -215,7 +216,7 @@ impl Transport {
 
     /// Returns a connection that opens on its first use, and again after it breaks.
     pub(crate) fn connect_lazy(&self, server: &str, within: Duration) -> Channel {
-        // Seeds and the topology have been validated. An empty path would fail on first use.
+        // Parsing cannot fail, because all addresses have been validated. The fallback only avoids a panic.
         let target = Target::parse(server).unwrap_or_else(|_| Target::Socket(PathBuf::new()));
         let endpoint = endpoint(&target, within);
         let channel = match self.connector(&target) {

@@ -1,10 +1,10 @@
-//! Queries for signals that moved nothing.
+//! Queries for unmatched signals, which reached an execution but triggered no transition.
 
 use crate::client::Client;
 use crate::error::Error;
 use sojourn_proto::{rpc, v1};
 
-/// A filter for signals that moved nothing. Unset fields match everything.
+/// A filter for [`Client::unmatched_page`]. Unset fields match everything.
 #[derive(Clone, Debug, Default)]
 pub struct UnmatchedFilter {
     /// Only signals for executions of this journey.

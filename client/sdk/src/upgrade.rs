@@ -39,7 +39,7 @@ pub struct UpgradeCheck {
 pub enum CheckResult {
     /// The precondition holds.
     Passed,
-    /// The upgrade can proceed, at a risk.
+    /// The upgrade can proceed, but with some risk.
     Warning,
     /// Fix this before restarting a node.
     Failed,
@@ -65,7 +65,7 @@ fn supported_level(node: &v1::NodeStatus) -> u32 {
     node.max_feature_level.max(suffix.unwrap_or(0))
 }
 
-/// The feature level of a cluster, also when the status comes from a server that does not report one.
+/// Returns a cluster's feature level. If the server is too old to report one, it is derived from the nodes' versions.
 pub fn feature_level(status: &v1::ClusterStatus) -> u32 {
     if status.feature_level > 0 {
         return status.feature_level;

@@ -128,7 +128,8 @@ impl Client {
             .await
     }
 
-    /// Records the fingerprints of applied definitions. An empty one removes the record.
+    /// Records the fingerprints of the definitions that `sojourn apply` saved, so that it can detect later edits made
+    /// elsewhere. An empty fingerprint removes the record.
     ///
     /// # Errors
     /// As [`Client::applied`].

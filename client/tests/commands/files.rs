@@ -1,4 +1,4 @@
-//! Files as people have them, imported and simulated: the order of their rows, rows without ids, what went wrong.
+//! Tests importing and simulating realistic files: rows out of order, rows without IDs, and error reports.
 
 use super::{Folder, json, run};
 use crate::world::{Server, World};
@@ -18,7 +18,7 @@ async fn import(server: &Server, files: &[&Path], more: &[&str]) -> (Exit, Strin
 
 const IDS: [&str; 4] = ["--id", "id", "--time", "time"];
 
-/// A table of one customer with these ids, each at its minute.
+/// Builds a CSV file for one customer from pairs of signal ID and minute.
 fn table(rows: &[(&str, u32)]) -> String {
     let row =
         |(id, minute): &(&str, u32)| format!("{id},2026-03-05T09:{minute:02}:00Z,c1,stamp.given\n");
@@ -86,7 +86,7 @@ async fn a_row_without_an_id_counts_once_for_each_time_that_it_happened() {
     let world = World::faultless();
     let server = Server::start(&world);
     let row = |day: u32| format!("2026-03-{day:02},c1,stamp.given\n");
-    // two stamps on one day are two; the next export has them again, below a new one
+    // Two identical rows are two events. Tuesday's export repeats both after a new row, so it adds only one.
     let monday = folder.file("monday.csv", format!("time,card,what\n{0}{0}", row(2)));
     let tuesday = folder.file(
         "tuesday.csv",
@@ -100,7 +100,7 @@ async fn a_row_without_an_id_counts_once_for_each_time_that_it_happened() {
     }
     assert_eq!(world.applied(), 3);
 
-    // lists of days without times: equal rows are other ones, unless the file is the same
+    // Without IDs or times, identical rows are duplicates only if they come from the same file.
     let names = ["wednesday.csv", "thursday.csv", "wednesday.csv"];
     for (name, expected) in names.into_iter().zip([4, 5, 5]) {
         let file = folder.file(name, "card,what\nc1,stamp.given\n");
@@ -149,7 +149,7 @@ stages:
     end: patron
 ";
 
-/// A simulation of gifts.
+/// Simulates the `PATRON` journey, reading each row as a `gift.given` signal.
 async fn simulate(folder: &Folder, inputs: &[&Path], more: &[&str]) -> (Exit, String, String) {
     let journey = folder.file("patron.yaml", PATRON).display().to_string();
     let mut words = vec!["simulate", &journey, "--json", "--customer", "card=card"];
@@ -194,7 +194,7 @@ async fn a_simulation_reports_incidents_and_columns_become_numbers() {
 #[tokio::test]
 async fn an_id_that_comes_again_with_other_content_is_reported() {
     let folder = Folder::new();
-    // the order's number is no id of its lines
+    // The `id` column holds the order number, which is not unique for each line item.
     let lines = "id,time,card,item\n\
                  7,2026-03-05T09:00:00Z,c1,tea\n\
                  7,2026-03-05T09:00:00Z,c1,milk\n\

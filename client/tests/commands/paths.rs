@@ -1,4 +1,4 @@
-//! Event logs: the reports on public ones, and logs as people have them.
+//! Tests path reports on public event logs and on typical user files.
 
 use super::{Folder, json, run};
 use serde_json::Value;
@@ -6,7 +6,7 @@ use sojourn_client::cli::Exit;
 use std::io::{Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
-/// The public event logs with their reports, beside the work tree or where `SOJOURN_SHARED` says.
+/// Finds the public event logs and their expected reports, under `SOJOURN_SHARED` or next to the repository.
 fn public() -> Option<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared");
     let shared = std::env::var_os("SOJOURN_SHARED").map_or(root, PathBuf::from);
@@ -29,7 +29,7 @@ fn expected(folder: &Path, name: &str) -> (PathBuf, Value) {
     (path, json(&text))
 }
 
-/// Counts, texts and orders are equal; seconds and shares differ by a rounding at most.
+/// Asserts that two reports are equal, allowing rounding differences in durations and proportions.
 fn compare(place: &str, expected: &Value, found: &Value) {
     match (expected, found) {
         (Value::Object(expected), Value::Object(found)) => {
@@ -59,7 +59,7 @@ fn compare(place: &str, expected: &Value, found: &Value) {
 
 async fn check(name: &str, log: &str) {
     let Some(folder) = public() else {
-        // not with `println!`: the harness keeps to itself what a test that passes prints
+        // Write to stderr directly, because the test harness hides a passing test's `println!` output.
         let _ = writeln!(
             std::io::stderr(),
             "skipped: {log}: there is no ../shared/data/paths"
@@ -94,7 +94,8 @@ async fn reports_on_public_logs_in_xes_are_as_expected() {
     check("receipt", "receipt.xes.gz").await;
 }
 
-/// A title row, semicolons, other letters, two columns for the time, a row without a case.
+/// A spreadsheet export with a title row, semicolons, capitalised headings, separate date and time columns, and a row without a
+/// case ID.
 const SAVED: &str = "Orders of March;;;\n\
                      Order;Day;Clock;Step\n\
                      7;05.03.2026;09:00;placed\n\
@@ -102,7 +103,7 @@ const SAVED: &str = "Orders of March;;;\n\
                      7;05.03.2026;10:00;paid\n\
                      ;05.03.2026;11:00;paid\n";
 
-/// Which column of it is what.
+/// The flags that map the columns of `SAVED`.
 const COLUMNS: [&str; 8] = [
     "--customer",
     "c=order",
@@ -206,7 +207,7 @@ async fn the_value_of_conversions_is_shared_too() {
     assert_eq!(found["value"]["models"]["linear"]["ads"], 62.5);
 }
 
-/// Where people go: most buy at once, some come back, some only look.
+/// A shop's event log: two customers buy directly, one asks a question first, and one only browses.
 const VISITS: &str = "case,what,when\n\
                       1,open shop,2026-03-01T10:00:00Z\n1,pay,2026-03-01T11:00:00Z\n\
                       2,open shop,2026-03-01T10:00:00Z\n2,pay,2026-03-02T09:00:00Z\n\
@@ -311,7 +312,7 @@ async fn a_draft_waits_in_every_unit_that_journeys_have() {
     }
 }
 
-/// A hundred customers: half of them are asked by phone, pay more often, and need longer.
+/// Builds a log of 100 customers. Half of them get a phone call, and those pay more often but later.
 fn called() -> String {
     let mut log = "case:concept:name,concept:name,time:timestamp\n".to_owned();
     for customer in 0..100 {
@@ -386,7 +387,7 @@ stages:
         "{data}"
     );
     assert!(data.contains("10  shop.seen → shop.paid"), "{data}");
-    // signals that the journey does not name are no deviation
+    // Signal types that the journey does not use are not counted as deviations.
     let less = text.replace("desk.called", "desk.visited");
     let other = folder.file("other.yaml", less).display().to_string();
     let (_, data, _) = run(&["path", "conformance", &log, "--model", &other]).await;

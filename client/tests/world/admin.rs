@@ -1,22 +1,21 @@
-//! The `Cluster` service of the world, as far as commands ask it: it gives scripted answers and remembers what it
-//! was asked.
+//! The part of the mock `Cluster` service that the CLI uses. It returns scripted responses and records the requests.
 
 use super::World;
 use sojourn_client::wire as v1;
 use std::collections::VecDeque;
 use tonic::{Request, Response, Status};
 
-/// What the service answers.
+/// The scripted responses and recorded requests.
 #[derive(Default)]
 pub struct Admin {
     pub status: v1::ClusterStatus,
     pub plan: v1::PlanResponse,
     pub verdict: v1::VerifyResponse,
-    /// The change under way as each status shows it; the last one stays.
+    /// The states of the current change, one for each status request. The last one is repeated.
     pub changes: VecDeque<v1::Change>,
-    /// The next call that changes something fails so.
+    /// The error to return from the next call that changes something.
     pub refusal: Option<Status>,
-    /// What was asked for, in order.
+    /// Descriptions of the requests received, in order.
     pub asked: Vec<String>,
 }
 
@@ -32,7 +31,7 @@ impl World {
     }
 }
 
-/// The answers to commands; those about the topology are elsewhere.
+/// The handlers for cluster commands. The topology is handled in `cluster.rs`.
 impl World {
     pub fn get_status(&self) -> v1::ClusterStatus {
         let mut state = self.state();

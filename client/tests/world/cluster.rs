@@ -1,5 +1,5 @@
-//! Several servers of one world: who owns which shard, and what a server does with a signal that is not its own. What is
-//! applied, is applied in the one world, as if every replica had it.
+//! A mock cluster: shard ownership, and how a node handles requests for shards that it does not own. All nodes share one
+//! [`World`], as if replication were instant.
 
 use super::{Fault, Server, State, World};
 use sojourn_client::wire::{self as v1, cluster_server};
@@ -8,21 +8,21 @@ use std::pin::Pin;
 use tokio_stream::Stream;
 use tonic::{Code, Request, Response, Status};
 
-/// What all servers agree on.
+/// The cluster layout and routing counters, shared by all nodes.
 #[derive(Default)]
 pub struct Topology {
     /// The cluster's id.
     pub name: String,
-    /// By shard, the id of a server; none: the world has no cluster.
+    /// The ID of each shard's owner. Empty for a standalone server.
     pub owners: Vec<u64>,
-    /// What each advertises, by its id.
+    /// The advertised addresses, by node ID.
     pub addresses: BTreeMap<u64, String>,
-    /// Servers forward what is not theirs, instead of naming its owner.
+    /// Whether nodes forward requests for other nodes' shards, instead of redirecting the client.
     pub forwards: bool,
-    /// How many signals and queries of customers each server was asked that were its own, and that were not.
+    /// The number of requests that each node received for its own shards (`straight`) and for other shards (`astray`).
     pub straight: BTreeMap<u64, u64>,
     pub astray: BTreeMap<u64, u64>,
-    /// Those that take what comes and never answer.
+    /// The nodes that accept requests but never respond.
     pub mute: Vec<u64>,
 }
 
@@ -54,7 +54,7 @@ impl Topology {
 }
 
 impl State {
-    /// What server `node` does with what concerns this customer, before it looks at it: nothing, or an error.
+    /// Counts a request for this customer, and decides whether `node` handles, ignores or redirects it.
     pub fn handling_of(
         &mut self,
         node: u64,
@@ -82,7 +82,7 @@ impl State {
     }
 }
 
-/// What becomes of a request at a server.
+/// Whether a node handles a request, ignores it, or redirects it to the owner.
 pub enum Handling {
     Take,
     Mute,
@@ -90,7 +90,7 @@ pub enum Handling {
 }
 
 impl Handling {
-    /// Who owns it, as nodes say that.
+    /// For a redirect, returns the `not_owner` error that a real node would send.
     pub fn status(&self) -> Option<Status> {
         use tonic_types::{ErrorDetails, StatusExt as _};
         let Handling::Moved(owner, address) = self else {
@@ -109,7 +109,7 @@ impl Handling {
         Some(Status::with_error_details(Code::Unavailable, text, details))
     }
 
-    /// The same for one of several.
+    /// Like [`Handling::status`], but as the error for one signal in a batch or stream.
     pub fn item(&self) -> Option<v1::ItemError> {
         self.status().map(|status| v1::ItemError {
             code: status.code() as i32,
@@ -122,39 +122,39 @@ impl Handling {
 }
 
 impl World {
-    /// The owner of each shard, from now on.
+    /// Sets the owner of each shard, and notifies the clients.
     pub fn owners(&self, owners: &[u64]) {
         self.state().topology.owners = owners.to_vec();
         self.tell();
     }
 
-    /// A server of a cluster of this world, which advertises its address.
+    /// Starts cluster node `id` and advertises its address.
     pub fn join(&self, id: u64) -> Server {
         let server = Server::of_node(self, id, Server::anywhere());
         self.advertise(id, &server.address.to_string());
         server
     }
 
-    /// A server says that it is reached there.
+    /// Sets a node's advertised address, and notifies the clients.
     pub fn advertise(&self, id: u64, address: &str) {
         let addresses = &mut self.state().topology.addresses;
         addresses.insert(id, address.to_owned());
         self.tell();
     }
 
-    /// Notifies those who watch the topology.
+    /// Notifies the clients that are watching the topology.
     pub fn tell(&self) {
         self.1.send_modify(|version| *version += 1);
     }
 
-    /// How many requests came, to whichever server.
+    /// The total number of requests that the nodes have received.
     pub fn requests(&self) -> u64 {
         let topology = &self.state().topology;
         let all = topology.straight.values().chain(topology.astray.values());
         all.sum()
     }
 
-    /// How many came straight to their owner and how many did not, since this was asked last.
+    /// Returns and resets the counts of requests that did and did not go directly to their shard's owner.
     pub fn ways(&self) -> (u64, u64) {
         let topology = &mut self.state().topology;
         let straight = std::mem::take(&mut topology.straight);
@@ -163,16 +163,16 @@ impl World {
     }
 }
 
-/// One server's part of a world.
+/// One node of the mock cluster.
 #[derive(Clone)]
 pub struct Node {
     pub world: World,
-    /// 0: it has no cluster.
+    /// The node's ID, or 0 for a standalone server.
     pub id: u64,
 }
 
 impl Node {
-    /// What becomes of a signal here.
+    /// Handles a signal at this node, and returns the injected fault and the response, if any.
     pub fn take(
         &self,
         workspace: &str,
@@ -248,7 +248,7 @@ impl cluster_server::Cluster for Node {
         &self,
         _: Request<v1::FinishUpgradeRequest>,
     ) -> Result<Response<v1::FinishUpgradeResponse>, Status> {
-        // as a server of the previous release responds
+        // Respond like an older server that lacks this method.
         Err(Status::unimplemented(""))
     }
 

@@ -1,4 +1,4 @@
-//! Of the `Executions` service only what tests of routing ask: the receipt of a signal that was applied.
+//! A mock `Executions` service with only the methods that the tests need, such as looking up a receipt.
 
 use super::cluster::{Handling, Node};
 use sojourn_client::wire::{self as v1, executions_server};

@@ -1,11 +1,11 @@
-//! Points out what a valid plan would do that its author may not expect.
+//! Warns about side effects of a valid plan that the user may not expect.
 
 use super::local::Objects;
 use super::object::{Kind, Problem};
 use super::plan::{Action, Plan};
 use super::remote::Remote;
 
-/// The warnings about a rehearsed plan. Enabling an endpoint is an error unless it is allowed.
+/// Returns the warnings for a plan. Re-enabling a disabled endpoint is an error unless `may_enable` is set.
 pub(super) fn find(
     plan: &Plan,
     local: &Objects,

@@ -8,10 +8,10 @@ use crate::{args, show};
 use sojourn_journey::document::Node;
 use sojourn_proto::v1::{self, IntegrationParts};
 
-/// Precedes the name of a stored secret where the API expects a file.
+/// The prefix that makes a secret's file path refer to a stored secret instead.
 const STORED: &str = "secret:";
 
-/// Reads where the server finds a secret, as its variable and its file.
+/// Parses a secret's location as `(environment variable, file)`. Exactly one of the two is set.
 fn read_secret(node: Node) -> Parsed<(String, String)> {
     let (line, column) = (node.line, node.column);
     let location = Fields::read(node, |fields| {
@@ -98,7 +98,8 @@ pub(super) fn read_endpoint(node: Node) -> Parsed<v1::Endpoint> {
 }
 
 pub(super) fn write_endpoint(endpoint: &v1::Endpoint) -> Yaml {
-    // Without `..`, a new field of the API cannot be forgotten here, where `apply` would silently reset it.
+    // Destructure without `..`, so that a new API field causes a compile error. If it were left out, `apply` would silently
+    // reset it.
     let v1::Endpoint {
         name,
         url,
@@ -216,7 +217,7 @@ pub(super) fn read_hook(node: Node) -> Parsed<v1::Hook> {
 }
 
 pub(super) fn write_hook(hook: &v1::Hook) -> Yaml {
-    // As for an endpoint, every field is named. The server keeps `id_with_type` by itself.
+    // Destructure without `..`, so that a new API field causes a compile error. The server preserves `id_with_type` itself.
     let v1::Hook {
         name,
         r#type,
@@ -330,7 +331,7 @@ pub(super) fn integration_request(saved: v1::Integration) -> v1::PutIntegrationR
     let preset = saved.preset.unwrap_or_default();
     let overrides = saved.overrides.unwrap_or_default();
     let endpoint = overrides.endpoint.clone().unwrap_or_default();
-    // An edited part names its own URL and secrets.
+    // An overridden hook or endpoint has its own URL and secrets, so they are not repeated at the top level.
     let has_url = saved.custom_url && endpoint.url.is_empty();
     let mut credentials = saved.credentials;
     credentials.retain(|one| match one.name.as_str() {

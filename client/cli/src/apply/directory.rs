@@ -6,7 +6,7 @@ use std::path::Path;
 
 /// The most files that are read.
 const FILES: usize = 5_000;
-/// How deeply folders may nest, which also ends a loop of links.
+/// The maximum folder depth. It also stops symlink loops.
 const DEPTH: usize = 8;
 
 const YAML: [&str; 3] = ["yaml", "yml", "json"];
@@ -111,7 +111,8 @@ impl Scan<'_> {
         Ok(())
     }
 
-    /// Whoever can add a link must not get other files sent to the server, printed or overwritten.
+    /// Whether this is a symlink that does not resolve to a path inside the directory. Following it would let anyone who can
+    /// add a link have other files uploaded, printed or overwritten.
     fn leads_outside(&self, place: &Path) -> bool {
         let is_inside = || {
             Some(

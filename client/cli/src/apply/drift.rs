@@ -113,7 +113,7 @@ pub(super) fn problems(drift: &[Drift], choice: Option<OnDrift>) -> Vec<Problem>
     problems
 }
 
-/// Reads the server's records; `None` if its release or feature level keeps none.
+/// Fetches the fingerprints that earlier runs of `apply` recorded. Returns `None` if the cluster does not support them.
 pub(super) async fn records(client: &Client) -> Result<Option<Records>, Error> {
     match client.applied().await {
         Err(error)
@@ -201,7 +201,8 @@ fn last_edit(records: &Records, kind: Kind, name: &str) -> Option<(String, i64)>
     (!last.editor.is_empty()).then(|| (last.editor.clone(), last.edited_at))
 }
 
-/// Returns the directory as if its drifted parts had been pulled. They are not recorded, so the next run finds them again.
+/// Implements `--on-drift keep`: returns the local objects with their drifted parts replaced by the server's. Those parts are
+/// removed from `unrecorded`, so that the next run reports them again.
 pub(super) fn keep(
     drift: &[Drift],
     local: &Objects,
@@ -226,7 +227,8 @@ pub(super) fn keep(
     kept
 }
 
-/// Keeping a journey but not its template, or the reverse, gives a pair that nobody has reviewed. It must not break emails.
+/// Checks that `--on-drift keep` breaks no emails. Keeping the server's journey while applying the directory's template, or the
+/// reverse, can leave the template without values that it needs.
 pub(super) async fn check_kept_emails(
     client: &Client,
     kept: &[Drift],

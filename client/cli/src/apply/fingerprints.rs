@@ -5,10 +5,10 @@ use sha2::{Digest as _, Sha256};
 use sojourn_proto::v1::WorkspaceSettings;
 use std::collections::BTreeMap;
 
-/// Takes the place of the kind in the ID of a journey's tests.
+/// The `KIND` in the `KIND/NAME` ID under which a journey's tests are fingerprinted.
 pub(super) const TESTS: &str = "tests";
 
-/// Fingerprints by `KIND/NAME`. That of a missing or default value is empty.
+/// Fingerprints by `KIND/NAME`. A missing or default value has an empty fingerprint.
 pub(super) type Fingerprints = BTreeMap<String, String>;
 
 type CopySetting = fn(&mut WorkspaceSettings, WorkspaceSettings);
@@ -72,7 +72,7 @@ pub(super) fn locate(id: &str) -> Option<(Key, &str)> {
     Some(((kind, kind.folder().map_or("", |_| name).to_owned()), name))
 }
 
-/// Replaces one part of an object with the workspace's.
+/// Copies the part called `name` from the server's object (`live`) into the local one (`own`).
 pub(super) fn copy(name: &str, live: &Object, own: &mut Object) {
     match (&mut own.content, &live.content) {
         (Content::Map(own), Content::Map(live)) => {
@@ -86,6 +86,6 @@ pub(super) fn copy(name: &str, live: &Object, own: &mut Object) {
         }
         (own, live) => *own = live.clone(),
     }
-    // The directory's tests were written for its own definition.
+    // The local tests were written for the definition that has just been replaced.
     own.tests.clear();
 }

@@ -70,7 +70,7 @@ fn definition(
     if file.text.trim().is_empty() {
         return Err(error_at(0, 0, "the file is empty"));
     }
-    // In an action's body, the values of all workspaces would otherwise be sent as they are.
+    // Journeys are uploaded verbatim, so `per_workspace` in an action's body would send every workspace's value.
     if kind == Kind::Journey
         && yaml::parse(&file.text).is_ok_and(|mut node| yaml::choose(&mut node, "") != Ok(false))
     {

@@ -1,4 +1,4 @@
-//! The things that a directory describes, in a form that is the same for files and for the server.
+//! A common representation of workspace objects, whether they come from files or from the server.
 
 use super::{connections, settings, stream};
 use sha2::{Digest as _, Sha256};
@@ -103,7 +103,7 @@ pub(super) enum Content {
     /// A file that the server stores as it is.
     Text(String),
     Picture(bytes::Bytes),
-    /// Titles by signal type, or addresses by the name of their view.
+    /// Titles by signal type, or console addresses by view name.
     Map(BTreeMap<String, String>),
     Workspace(Box<v1::WorkspaceSettings>),
     Identity(v1::IdentitySettings),
@@ -154,7 +154,7 @@ pub(super) struct Object {
     pub content: Content,
     /// A journey's test files. The first is stored with the version.
     pub tests: Vec<File>,
-    /// The file also has values for other workspaces.
+    /// Whether the file uses `per_workspace` values.
     pub varies: bool,
 }
 
@@ -184,7 +184,7 @@ impl Object {
         !names.any(|(name, _)| name.trim().eq_ignore_ascii_case("subject"))
     }
 
-    /// This object from a file, with the settings that it leaves to the current one.
+    /// Returns a copy in which the workspace settings that the file omits are filled in from `current`.
     pub fn completed(&self, current: Option<&Object>) -> Object {
         let mut object = self.clone();
         let current = current.map(|current| &current.content);

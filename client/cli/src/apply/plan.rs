@@ -1,4 +1,4 @@
-//! Compares a directory with a workspace, and has the server rehearse the changes.
+//! Compares a directory with a workspace, and rehearses the changes: the server runs them on a copy of its catalog.
 
 use super::drift::Drift;
 use super::fingerprints::Fingerprints;
@@ -21,9 +21,9 @@ pub(super) enum Action {
     Delete,
 }
 
-/// A request about one object.
+/// A planned request that saves, deletes or checks one object.
 pub(super) struct Change {
-    /// `None` for a check, which is only rehearsed.
+    /// `None` for a validation or test, which runs only in the server's dry run.
     pub action: Option<Action>,
     pub key: Key,
     pub kind: &'static str,
@@ -267,7 +267,7 @@ impl Planner<'_> {
         let all = self.remote.objects.iter();
         let others = all.filter(|(key, _)| key.0.is_prunable() && !local.contains_key(*key));
         let mut others = Vec::from_iter(others.map(|(_, (object, _))| object));
-        // An object goes before those that it uses, and a language variant before its default.
+        // Delete an object before the objects that it uses, and a language variant before its default template.
         others.sort_by_key(|one| (Reverse(one.kind), one.is_layout(), !one.name.contains('.')));
         for object in others {
             let step = self.steps.delete(object.kind, &object.name);
@@ -297,7 +297,7 @@ impl Planner<'_> {
 }
 
 impl Plan {
-    /// Has the server try every request. Afterwards, the plan has its problems, and only the changes that have an effect.
+    /// Dry-runs every request on the server. Adds the problems found to the plan, and drops the changes that have no effect.
     pub async fn rehearse(&mut self, client: &Client, remote: &Remote) -> Result<(), Error> {
         let mut steps = Vec::from_iter(self.changes.iter().map(|change| change.step.to_proto()));
         let affects_emails = |change: &Change| {
@@ -319,7 +319,7 @@ impl Plan {
         for mut change in std::mem::take(&mut self.changes) {
             let missing = || Error::new(sojourn_sdk::Code::Internal, "the server skipped a check");
             let result = results.next().ok_or_else(missing)?;
-            // An invalid journey would also fail to be published and tested.
+            // Report an invalid journey once, rather than again for its publish and test steps.
             if invalid.contains(&change.label()) {
                 continue;
             }
@@ -332,7 +332,7 @@ impl Plan {
                         secrets::make_relative(saved, remote.home.as_deref());
                         change.after = saved.render();
                         self.stored.insert(change.key.clone(), saved.clone());
-                        // The file only spells the same thing differently, as with the order of alert rules.
+                        // The update changes nothing once the server has normalised it, for example by sorting alert rules.
                         if change.action == Some(Action::Update) && change.after == change.before {
                             continue;
                         }

@@ -119,7 +119,7 @@ fn changed_files(saved: &Object, existing: Option<&Object>) -> Vec<(File, bool)>
             files.push((file, own.is_some()));
         }
     }
-    // A file that means the same is left alone, with its comments.
+    // Don't rewrite a file whose definition already matches, because it would lose its comments.
     if existing.map_or(!is_blank, |existing| existing.content.render() != text) {
         let text = match &saved.content {
             Content::Picture(data) => hex::encode(data),
@@ -146,7 +146,7 @@ fn omission(object: &Object, state: &RemoteState) -> Option<String> {
     }
 }
 
-/// Warns of what should not be committed, or used in another workspace.
+/// Warns about URLs that may contain secrets, and about absolute secret paths that another workspace should not reuse.
 fn exposures(object: &Object) -> Vec<String> {
     let (mut content, mut found) = (object.content.clone(), Vec::new());
     let has_url = matches!(object.kind, Kind::Endpoint | Kind::Integration);

@@ -12,7 +12,8 @@ pub(super) struct RemoteState {
     /// The revision, or a journey's live version.
     pub revision: u64,
     pub rollout: Option<v1::Rollout>,
-    /// A journey or path definition is deactivated, or the endpoint, even an integration's, is disabled.
+    /// Whether the journey or path definition is deactivated, or the endpoint is disabled. For an integration, this describes
+    /// its endpoint.
     pub is_off: bool,
     /// An integration's built-in preset has changed.
     pub is_outdated: bool,

@@ -9,7 +9,7 @@ use crate::{Output, json};
 use serde_json::{Value, json};
 use std::path::Path;
 
-/// How many of the objects that are not in the directory are named.
+/// The maximum number of names to print when listing objects that exist only on the server.
 const NAMED: usize = 5;
 
 /// What became of a change.
@@ -44,7 +44,7 @@ fn verb(change: &Change) -> &'static str {
     }
 }
 
-/// Other people wrote what is on the server, so it must not control the terminal.
+/// Replaces control characters, so that text from the server cannot inject terminal escape sequences.
 pub(super) fn plain(text: &str) -> String {
     text.replace(|c: char| c.is_control() && c != '\t', " ")
 }

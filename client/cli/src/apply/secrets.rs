@@ -1,4 +1,4 @@
-//! Keeps secrets, and the locations that only suit one workspace, out of files and logs.
+//! Keeps secrets and workspace-specific secret paths out of files and logs.
 
 use super::object::Content;
 use super::step::Steps;
@@ -7,7 +7,7 @@ use sojourn_sdk::Client;
 
 /// A relative path that the server is asked to resolve.
 const PROBE: &str = "sojourn_apply_probe";
-/// The length from which a part of a URL's path may be a token.
+/// The minimum length at which a URL path segment is treated as a possible token.
 const TOKEN_CHARS: usize = 20;
 
 /// Finds the workspace's directory under `secrets.dir`, with its last separator, by rehearsing a hook whose secret has a
@@ -47,7 +47,7 @@ fn hook_files(hook: &mut v1::Hook) -> impl Iterator<Item = &mut String> {
     hook.check.iter_mut().map(|check| &mut check.secret_file)
 }
 
-/// The paths of an object's secrets. A secret in a variable has an empty one.
+/// The file paths of an object's secrets. The path is empty for a secret in an environment variable.
 pub(super) fn files(content: &mut Content) -> Vec<&mut String> {
     match content {
         Content::Endpoint(endpoint) => endpoint_files(endpoint).collect(),

@@ -10,10 +10,10 @@ use sojourn_proto::v1::{self, DefinitionChange};
 use sojourn_sdk::Error;
 use std::collections::BTreeMap;
 
-/// Enough of a picture to tell its format.
+/// The number of leading bytes that the server needs to detect a picture's format.
 const PICTURE_SAMPLE_BYTES: usize = 64;
 
-/// What matters in a response.
+/// The parts of a response that `apply` uses.
 #[derive(Default)]
 pub(super) struct Reply {
     pub problems: Vec<v1::Problem>,
@@ -40,7 +40,7 @@ impl Reply {
         Reply::problems(warnings.into_iter().map(warning).collect())
     }
 
-    /// For a request that names the revision that it replaces.
+    /// Builds the reply to a request with an `expected_revision`. If nothing was saved, it reports a concurrent edit.
     fn unless_conflict(saved: bool, warnings: Vec<String>) -> Reply {
         let conflict = || error_at(0, 0, "someone else has just changed it; try again");
         match saved {
@@ -75,7 +75,7 @@ type ReadReply = Box<dyn Fn(Bytes) -> Result<Reply, Error> + Send + Sync>;
 pub(super) struct Step {
     pub method: &'static str,
     pub request: Bytes,
-    /// A smaller request to rehearse instead.
+    /// A smaller substitute for `request` in the server's dry run.
     sample: Option<Bytes>,
     pub read: ReadReply,
 }
@@ -207,7 +207,7 @@ impl Steps<'_> {
         }
     }
 
-    /// A workspace's pictures may not fit into one rehearsal, so it gets only the start of each.
+    /// Uploads a picture. The dry run gets only its first bytes, because all pictures together may not fit in one request.
     fn save_picture(&self, name: &str, data: Bytes) -> Step {
         let put = |data: Bytes| {
             let request = request!(
@@ -235,7 +235,7 @@ impl Steps<'_> {
     }
 
     fn save_integration(&self, mut new: v1::PutIntegrationRequest, old: Option<&Content>) -> Step {
-        // The request keeps what it leaves out, so what the file no longer has must be cleared.
+        // The server keeps settings that a request omits, so those removed from the file must be cleared explicitly.
         if let Some(Content::Integration(old)) = old {
             for setting in old.settings.keys() {
                 new.settings.entry(setting.clone()).or_default();
@@ -268,7 +268,8 @@ impl Steps<'_> {
                     }
                 ),
                 |mut put| {
-                    // Its journeys may be about to change too, so `check_templates` compares them afterwards.
+                    // Drop the warnings about journeys that use this template, since this run may change them too.
+                    // `check_templates` repeats the check after all changes.
                     let early = put.template.unwrap_or_default().journey_warnings;
                     put.warnings.retain(|warning| !early.contains(warning));
                     Reply::unless_conflict(put.saved, put.warnings)
@@ -317,9 +318,9 @@ impl Steps<'_> {
                 text,
                 tests: journey.stored_tests().unwrap_or_default().to_owned(),
                 note: self.note.to_owned(),
-                // A journey that was deleted still has a live version, so a new one cannot expect none.
+                // Skip this check for a new journey, because a deleted one with the same name still has a live version.
                 expected_live: u32::try_from(state.revision).ok().filter(|live| *live > 0),
-                // Without its share, saving new tests would end a rollout.
+                // Pass the current share, or publishing just to update the tests would end a gradual rollout.
                 share: state.rollout.map(|rollout| rollout.share)
             }
         );
@@ -436,7 +437,8 @@ pub(super) fn check_templates(workspace: &str) -> Step {
     })
 }
 
-/// Publishing only warns of a missing template, because it can be saved later. A directory must be complete.
+/// Turns a missing-template warning into an error. Publishing tolerates it because the template can be saved later, but a
+/// directory must be complete.
 fn strict(mut problem: v1::Problem) -> v1::Problem {
     problem.warning &= !sojourn_proto::legacy::is_missing_template(&problem);
     problem

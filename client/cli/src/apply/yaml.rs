@@ -83,7 +83,7 @@ pub(super) fn converted<T>(
     convert(&text(node)?).map_err(|why| error_at(line, column, why))
 }
 
-/// Reads a number above 0. The API takes 0 to mean the default, which is not what its author would expect.
+/// Reads a positive number. Zero is rejected, because the API would silently treat it as the default.
 pub(super) fn positive<T: FromStr + Default + PartialOrd>(node: Node) -> Parsed<T> {
     converted(node, |text| {
         let number = text.parse().ok().filter(|number| *number > T::default());
@@ -147,7 +147,7 @@ pub(super) struct Fields {
 }
 
 impl Fields {
-    /// Reads a map with `read`, and refuses the keys that it has not asked for.
+    /// Parses a map with `read`, and rejects any key that `read` did not consume.
     pub fn read<T>(node: Node, read: impl FnOnce(&mut Fields) -> Parsed<T>) -> Parsed<T> {
         let mut fields = Fields {
             line: node.line,
@@ -315,7 +315,7 @@ fn needs_escape(c: char) -> bool {
     c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}')
 }
 
-/// Whether a text of several lines survives as a literal block.
+/// Whether a multi-line string round-trips unchanged as a YAML literal block.
 fn fits_a_block(text: &str) -> bool {
     let is_blank = |line: &str| !line.is_empty() && line.trim().is_empty();
     text.contains('\n')
@@ -325,7 +325,7 @@ fn fits_a_block(text: &str) -> bool {
         && !text.lines().any(is_blank)
 }
 
-/// A text on one line, in quotes unless it is certain to need none.
+/// Formats a string as a single-line YAML scalar, quoted unless it is certainly safe without quotes.
 fn scalar(text: &str) -> String {
     let is_word = |word: &&str| text.eq_ignore_ascii_case(word);
     let is_plain = text.starts_with(|c: char| c.is_alphabetic() || c == '/')
@@ -339,7 +339,7 @@ fn scalar(text: &str) -> String {
     }
 }
 
-/// A text in double quotes, which fits on one line anywhere in a document.
+/// Formats a string as a double-quoted YAML scalar on one line.
 pub(super) fn quoted(text: &str) -> String {
     let escape = |c: char| match c {
         '"' | '\\' => format!("\\{c}"),

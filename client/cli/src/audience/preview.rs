@@ -11,7 +11,7 @@ use sojourn_proto::v1;
 use sojourn_sdk::Client;
 use std::path::Path;
 
-/// How many members are named.
+/// The number of sample members to show.
 const SAMPLES: u32 = 5;
 
 pub(super) async fn run(client: &Client, file: &Path, output: &mut Output) -> Result<(), CliError> {

@@ -36,7 +36,7 @@ pub(crate) fn to_json(reach: &v1::AudienceReach) -> Value {
     })
 }
 
-/// `reached` is the label of the members who are not left out.
+/// Builds a table of how many members would be reached or excluded. `reached` labels the row of those reached.
 pub(crate) fn table(reach: &v1::AudienceReach, reached: &str) -> Table {
     let members = show::count(reach.members);
     let mut table = Table::new(&[("members", Align::Left), (&members, Align::Right)]);

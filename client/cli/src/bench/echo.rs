@@ -10,7 +10,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 use tokio_stream::{Stream, StreamExt as _};
 use tonic::{Request, Response, Status, Streaming};
 
-/// Answers without doing anything.
+/// A service that returns a fixed receipt for every signal.
 struct Echo {
     receipt: v1::Receipt,
 }
@@ -130,7 +130,7 @@ pub(super) async fn start() -> Result<
 pub(super) struct Child {
     pub url: String,
     pub pid: Option<u32>,
-    /// Its standard input must stay open, and the process is killed when this is dropped.
+    /// Keeps the child's stdin open, since the child exits when it closes. Dropping this kills the process.
     _process: Option<tokio::process::Child>,
 }
 

@@ -61,11 +61,11 @@ pub(super) fn signal(load: &Load, customer_number: usize, kind: &str, id: String
     }
 }
 
-/// The connections to one target. For a cluster, there are some to each node that owns a shard.
+/// The connections to the server or the echo server. For a cluster, each node that owns a shard has its own set.
 pub(super) struct Connections {
     target: Target,
     nodes: Vec<(Address, Vec<Channel>)>,
-    /// Tells which node owns a customer.
+    /// The client whose topology maps customers to nodes.
     cluster: Option<Client>,
     next_id: Arc<AtomicU64>,
 }
@@ -158,7 +158,7 @@ impl Connections {
         signal(load, customer, "bench.tick", format!("{}-{id}", load.run))
     }
 
-    /// Closed loop, a call per signal.
+    /// Runs a closed loop with one unary call per signal.
     async fn calls(&self, load: &Load) -> Run {
         let begin = Instant::now() + load.warm_up;
         let end = begin + load.measured;
@@ -197,7 +197,7 @@ impl Connections {
         gather(clients, load.measured).await
     }
 
-    /// Open loop, a call per signal.
+    /// Runs an open loop with one unary call per signal.
     async fn open_calls(&self, load: &Load, rate: u64) -> Run {
         let room = Arc::new(Semaphore::new(OPEN_MAX));
         let shares = self.shares(load);
@@ -273,7 +273,7 @@ impl Connections {
         }
         places.truncate(load.in_flight);
         let count = places.len();
-        // The numbers of virtual clients and streams that share a node's customers.
+        // Returns the indexes of the streams and virtual clients that share a node's customers.
         let of_node = |node: usize| {
             let streams = places.iter().enumerate().filter(|(_, (n, _))| *n == node);
             let streams: Vec<usize> = streams.map(|(place, _)| place).collect();
@@ -340,7 +340,7 @@ struct Turn {
 }
 
 impl Turn {
-    /// Client number `slot` of `step`. There must be at least one customer.
+    /// Creates the cycle for virtual client `slot` out of `step` clients. There must be at least one customer.
     fn new(slot: usize, step: usize, customers: usize) -> Turn {
         Turn {
             slot: slot % customers,

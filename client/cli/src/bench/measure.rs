@@ -33,7 +33,7 @@ impl Run {
 
     pub fn answered(&mut self, latency: Duration) {
         let micros = u64::try_from(latency.as_micros()).unwrap_or(u64::MAX);
-        // the histogram's highest value also counts everything above it
+        // Latencies above the histogram's range are recorded as its maximum.
         self.latencies.saturating_record(micros);
     }
 
@@ -51,12 +51,12 @@ impl Run {
         }
     }
 
-    /// Answers per second.
+    /// Responses per second.
     pub fn rate(&self) -> f64 {
         self.latencies.len() as f64 / self.elapsed.as_secs_f64().max(f64::MIN_POSITIVE)
     }
 
-    /// CPU seconds per 10,000 answers.
+    /// CPU seconds per 10,000 responses.
     pub fn cpu_per_10k(&self) -> Option<f64> {
         let answers = self.latencies.len();
         self.cpu

@@ -122,7 +122,7 @@ async fn one(connections: &Connections, load: &Load, pid: Option<u32>) -> Result
     Ok(run)
 }
 
-/// Every customer gets an execution, so that each signal measured is a move.
+/// Starts an execution for every customer, so that each measured signal triggers a transition.
 async fn start_customers(
     client: &Client,
     load: &Load,

@@ -5,7 +5,7 @@ use crate::json::time;
 use serde_json::{Value, json};
 use sojourn_proto::v1;
 
-/// A time; 0 means none.
+/// Converts a timestamp to JSON, with null for 0.
 fn since(us: i64) -> Value {
     time(Some(us).filter(|us| *us != 0))
 }
@@ -19,7 +19,7 @@ fn word(text: &str) -> Value {
     }
 }
 
-/// A node or version; 0 means none.
+/// Converts a node ID or version to JSON, with null for 0.
 fn number(number: u64) -> Value {
     if number == 0 {
         Value::Null

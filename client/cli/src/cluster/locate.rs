@@ -62,7 +62,7 @@ pub(super) async fn run(
             output.talk(format_args!("{error}; showing where it would be stored"));
             (None, Some(false))
         }
-        // The answer matters most when the shard is down.
+        // Continue without the lookup: locating a customer is most useful when their shard is down.
         Err(error) => {
             output.talk(format_args!(
                 "the lookup failed, so this ignores links and merges: {error}"

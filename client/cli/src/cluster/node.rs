@@ -4,7 +4,7 @@ use crate::exit::CliError;
 use sojourn_proto::v1::NodeStatus;
 use sojourn_sdk::Client;
 
-/// A number is always an ID, even if a node has it as its name.
+/// A node given on the command line. A number is always an ID, even if a node has it as its name.
 #[derive(Clone, Debug)]
 pub(super) enum Node {
     Id(u64),
@@ -31,7 +31,8 @@ impl Node {
     }
 }
 
-/// A node that has lost its disk shares its name with its replacement until it is removed.
+/// Looks up a node's ID by name. The name can be ambiguous: a node that has lost its disk shares it with its replacement until
+/// it is removed.
 fn find(nodes: &[NodeStatus], name: &str) -> Result<u64, String> {
     let all = nodes.iter().filter_map(|node| node.info.as_ref());
     let ids = Vec::from_iter(all.filter(|node| node.name == name).map(|node| node.id));

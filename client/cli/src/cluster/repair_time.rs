@@ -29,7 +29,8 @@ pub(super) async fn run(
     let ahead = status.shards.iter().filter(|shard| shard.time_ahead_us > 0);
     let ahead: Vec<u32> = ahead.map(|shard| shard.shard).collect();
     if !args.yes && !ahead.is_empty() {
-        // Shards also seem to be ahead while the clocks are behind, and a repair would then make their timers early.
+        // If the nodes' clocks are slow, healthy shards appear to be ahead, and repairing them would fire their timers early.
+        // So confirm the cluster's time first.
         let time = show::time(Some(status.at));
         let answer = output.confirm(&format!("The cluster's time is {time}. Is that right?"));
         if !answer.unwrap_or(now - status.at <= BEHIND_MAX) {

@@ -7,7 +7,8 @@ use sojourn_proto::v1;
 use sojourn_sdk::{Client, SendingScope};
 use std::collections::BTreeSet;
 
-/// A consent log that ended more than this many microseconds ago may have stopped before its cluster did.
+/// The maximum age, in microseconds, at which a backup's consent log counts as complete. An older log may have stopped while
+/// the original cluster was still recording opt-outs.
 const FRESH_FOR: i64 = 120_000_000;
 
 /// `sojourn cluster begin-restored`.
@@ -33,7 +34,7 @@ pub struct ReleaseArgs {
     by: ActorArgs,
 }
 
-/// Says up to when a restore has the opt-outs of the original cluster.
+/// Describes the time up to which a restored cluster has the original cluster's opt-outs.
 ///
 /// # Errors
 /// The warning to show instead, if the consent log was missing, damaged or old.
@@ -80,7 +81,7 @@ pub(super) async fn begin(
             restore.map(|restore| restored_consent(&restore, status.at))
         }
         Err(error) if error.is_retryable() => return Err(error.into()),
-        // The permission to begin does not include reading the status.
+        // A caller may be allowed to start the restored cluster but not to read its status.
         Err(error) => Some(Err(format!(
             "cannot tell whether opt-outs were lost: {error}"
         ))),

@@ -22,7 +22,7 @@ fn list(nodes: &[u64]) -> String {
     texts.join(", ")
 }
 
-/// A node's id; `none` for 0.
+/// Formats a node ID as `node 3`, or returns `none` if it is 0.
 pub(super) fn node_or(node: u64, none: &str) -> String {
     if node == 0 {
         none.to_owned()
@@ -317,7 +317,7 @@ fn wishes(wishes: &[v1::Wish]) -> String {
     texts.join(", ")
 }
 
-/// A change in a few lines.
+/// Describes a layout change and its progress.
 pub(super) fn change(change: &v1::Change) -> String {
     let mut text = format!(
         "change {} ({}) is {}, {} of {} moves done",
@@ -355,7 +355,7 @@ pub(super) fn change(change: &v1::Change) -> String {
     text
 }
 
-/// `shard 4: catch up (2,000 entries behind)`.
+/// Formats a step, as in `shard 4: catch up (2,000 entries behind)`.
 fn step(step: &v1::StepStatus) -> String {
     if step.why.is_empty() {
         format!("shard {}: {}", step.shard, step.step)
@@ -381,7 +381,7 @@ pub(super) fn progress(change: &v1::Change) -> String {
     text
 }
 
-/// What a change would do.
+/// Describes the replica moves that a layout change would make.
 pub(super) fn plan(plan: &v1::PlanResponse) -> String {
     if plan.layout == 0 && plan.moves.is_empty() {
         return format!("nothing to do, as node {} sees it", plan.node);
@@ -448,7 +448,7 @@ pub(super) fn plan(plan: &v1::PlanResponse) -> String {
     text
 }
 
-/// Every replica's hash.
+/// A table of each replica's state hash.
 pub(super) fn verify(answer: &v1::VerifyResponse) -> Table {
     let mut table = Table::new(&[
         ("shard", Align::Right),

@@ -89,7 +89,7 @@ fn named<T: Copy>(choices: &[(&str, T)], word: &str) -> Result<T, String> {
     })
 }
 
-/// A column's use as `--column` writes it.
+/// Formats a column's role in the syntax of `--column`.
 fn usage(column: &v1::AudienceColumn) -> String {
     let role = ROLES.iter().find(|(_, role)| *role == column.role());
     let format = FORMATS.iter().find(|(_, f)| *f == column.format());

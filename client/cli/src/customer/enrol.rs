@@ -16,10 +16,10 @@ use std::path::PathBuf;
 
 /// The server's limit on a file.
 const FILE_BYTES: u64 = 8 << 20;
-/// Limits on the members of one request.
+/// The maximum number and total size of the people in one request.
 const BATCH: usize = 200;
 const BATCH_BYTES: usize = 1 << 20;
-/// Rejected rows that are printed for a person; `--json` lists all.
+/// The maximum number of rejected rows in text output. `--json` lists all.
 const REJECTED_SHOWN: usize = 20;
 
 /// `sojourn customer enrol`.
@@ -78,7 +78,7 @@ struct Summary {
     /// The people with opt-outs or bounces that were not recorded before.
     opt_outs: u64,
     other_journeys: BTreeMap<String, u64>,
-    /// The line, key and reason of each.
+    /// The line number, customer key and reason for each rejected row.
     rejected: Vec<(u64, String, String)>,
 }
 
@@ -164,14 +164,14 @@ async fn record_opt_outs(
     Ok(count)
 }
 
-/// Has the server read all rows, and prints how it uses each column.
+/// Parses the file on the server, fetches all its rows, and prints each column's role.
 async fn read(
     client: &Client,
     args: &EnrolArgs,
     output: &mut Output,
 ) -> Result<v1::ReadAudienceResponse, CliError> {
     args.consent.answers()?;
-    // An earlier release would silently ignore these.
+    // An older server would silently ignore these options.
     if args.record_opt_outs
         || args.sheet.is_some()
         || args
@@ -233,7 +233,7 @@ async fn read(
         let text = format!("{path}: {} (see --column)", file.problem);
         return Err(CliError::usage(text));
     }
-    // An earlier release drops the answers, and would contact the people that they exclude.
+    // An older server ignores `--consent`, and would contact the people whom it is meant to exclude.
     if file.consent_columns.is_empty()
         && request
             .consent

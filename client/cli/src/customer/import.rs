@@ -25,9 +25,9 @@ use tokio_stream::wrappers::ReceiverStream;
 /// Limits on the rows of one request.
 const BATCH: usize = 1_000;
 const BATCH_BYTES: usize = 1 << 20;
-/// The requests in flight.
+/// The maximum number of concurrent requests.
 const REQUESTS: usize = 4;
-/// How long to keep trying while a busy server accepts nobody in a batch, and the pause between attempts.
+/// How long to retry a batch that makes no progress because the server is busy, and the pause between attempts.
 const PATIENCE: Duration = Duration::from_secs(300);
 const PAUSE: Duration = Duration::from_millis(500);
 
@@ -245,7 +245,7 @@ async fn pass(
     summary.finish()
 }
 
-/// Sends a batch, and repeats it for the customers whom a busy server has left undecided.
+/// Sends a batch, and retries the customers that the server was too busy to process.
 pub(super) async fn submit(
     client: &Client,
     customers: &[v1::ImportedCustomer],

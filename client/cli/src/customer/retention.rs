@@ -47,7 +47,7 @@ impl From<HistoryCommand> for RetentionCommand {
     }
 }
 
-/// What a period applies to.
+/// The data that a retention period applies to.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Subject {
     Customers,

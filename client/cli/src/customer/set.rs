@@ -34,7 +34,7 @@ pub(super) async fn run(
     args: SetArgs,
     output: &mut Output,
 ) -> Result<(), CliError> {
-    // A signal would create the customer if the identifier were mistyped.
+    // Check that the customer exists, because the signal would create a new one for a mistyped identifier.
     let known = client.customer(&args.customer, Read::default()).await;
     known.map_err(CliError::reading)?;
     let attributes = Value::Object(args.attributes.into_iter().collect());

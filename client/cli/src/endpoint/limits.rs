@@ -1,4 +1,4 @@
-//! What happens to the limits that `endpoint put` leaves out.
+//! Handles the limits, such as rate and timeout, that an `endpoint put` command omits.
 
 use crate::exit::CliError;
 use crate::show;
@@ -34,7 +34,8 @@ pub(super) async fn keep_or_warn(
     )))
 }
 
-/// A caller may be allowed to save endpoints but not to list them, and an earlier release has no integrations.
+/// Treats a denied or unsupported listing as empty. A caller may be allowed to save endpoints but not to list them, and older
+/// servers have no integrations.
 fn if_readable<T>(listed: Result<Vec<T>, Error>) -> Result<Vec<T>, CliError> {
     listed.or_else(|error| match error.code() {
         Code::Denied | Code::Unsupported => Ok(Vec::new()),

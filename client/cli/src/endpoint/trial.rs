@@ -85,7 +85,7 @@ pub(super) async fn run(
     })
 }
 
-/// The request and the response, marked like curl's.
+/// Formats the request and the response with `>` and `<` prefixes, like `curl -v`.
 fn transcript(tried: &TryEndpointResponse) -> String {
     let mut parts = Vec::new();
     if let Some(request) = &tried.request {
@@ -104,7 +104,7 @@ fn transcript(tried: &TryEndpointResponse) -> String {
     if !tried.result.is_empty() {
         parts.push(format!("result: {}", tried.result));
     }
-    // A response must not be able to control the terminal.
+    // Replace control characters, so that a response cannot inject terminal escape sequences.
     let is_unsafe = |c: char| c.is_control() && !matches!(c, '\n' | '\t');
     parts.join("\n\n").replace(is_unsafe, "\u{fffd}")
 }

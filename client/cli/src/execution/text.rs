@@ -144,7 +144,7 @@ pub(super) fn one(e: &v1::Execution) -> String {
     lines.join("\n")
 }
 
-/// A failed action in a line.
+/// Describes a failed action in one line.
 fn failed(f: &v1::FailedInfo) -> String {
     let action = f.action.as_ref();
     let (kind, to) = action.map_or(("", ""), |a| (a.kind.as_str(), a.to.as_str()));
@@ -210,7 +210,7 @@ pub(super) fn why_text(why: &v1::WhyResponse) -> String {
     lines.join("\n")
 }
 
-/// Whether an event is only the rules' own bookkeeping.
+/// Whether an event records internal state of the journey rules, rather than a fact about the customer.
 fn is_note(event: &v1::Event) -> bool {
     use v1::event::What::Fact;
     matches!(&event.what, Some(Fact(fact)) if NoteKey::of(&fact.path).is_some())

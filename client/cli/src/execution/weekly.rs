@@ -32,7 +32,7 @@ async fn zone_of_weeks(client: &Client, name: &str) -> Result<TimeZone, CliError
     if !name.is_empty() {
         return sojourn_journey::reading::zone(name).map_err(CliError::no);
     }
-    // A count names the zone that it used, and needs no permission beyond the command's own.
+    // Get the workspace's time zone from a one-week count, because that needs no extra permission.
     let request = CountByWeekRequest {
         weeks: 1,
         ..Default::default()

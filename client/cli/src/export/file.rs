@@ -21,7 +21,7 @@ const LOG_EVERY: Duration = Duration::from_secs(10);
 /// The first message of a journal.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Header {
-    /// The selection as it was typed, in which an age such as `30d` does not move.
+    /// The selection as it was typed. Relative times such as `30d` stay unresolved, so that a rerun compares equal.
     #[prost(string, tag = "1")]
     request: String,
     #[prost(string, optional, tag = "2")]
@@ -153,7 +153,7 @@ async fn write_table(
     while let Some(page) = journal.read::<v1::ReadExportResponse>()? {
         writer.write_page(&page.rows)?;
         rows = rows.saturating_sub(page.rows.len() as u64);
-        // Lets Ctrl-C through.
+        // Yield, so that Ctrl-C can interrupt this loop.
         tokio::task::yield_now().await;
     }
     if rows > 0 {
@@ -164,7 +164,7 @@ async fn write_table(
     Ok(notes)
 }
 
-/// A temporary file that takes the place of another in one step.
+/// A temporary file that atomically replaces the file at `path` when it is committed.
 pub(super) struct Replacement<'a> {
     pub file: File,
     temporary: PathBuf,

@@ -26,7 +26,7 @@ impl Journal {
         #[cfg(unix)]
         std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
         let mut file = options.open(path)?;
-        // Some network file systems have no locks.
+        // Ignore other locking errors, because some network file systems do not support locks.
         if let Err(TryLockError::WouldBlock) = file.try_lock() {
             return Err(io::Error::other("another export is writing to it"));
         }

@@ -32,7 +32,7 @@ fn header(text: &str) -> Result<(String, String), String> {
     Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 
-/// Maps a sample with its hook's document.
+/// Converts a sample request to events locally, using the hook's mapping document.
 fn offline(sample: PreviewHookRequest) -> Result<Vec<PreviewedEvent>, String> {
     let request = preview::request(&sample);
     let hook = sample.hook.unwrap_or_default();
@@ -67,7 +67,7 @@ pub(super) async fn run(
         && hook.form.is_none()
         && hook.each.is_none();
     if is_single && hook.id_parts.is_empty() && body.trim_start().starts_with(['{', '[']) {
-        // This also works with a server of an earlier release.
+        // Map simple hooks locally, so that the command also works with older servers.
         let signal = hook_signal(&hook, body.as_bytes(), preview::DERIVED_ID);
         output.value(&json::signal(&signal.map_err(|e| wrong(&e.in_body()))?));
         return Ok(Exit::Done);

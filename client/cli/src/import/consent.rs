@@ -14,14 +14,14 @@ pub(super) struct OptOuts {
     pub consent: SignalConsent,
     pub client: Client,
     pub history: bool,
-    /// The number that the server found invalid.
+    /// The number of opt-outs that the server rejected as invalid.
     pub failures: u64,
     pub has_warned: bool,
 }
 
 impl OptOuts {
-    /// Records what has been found so far, before a row can cause a message. History sends no messages, and must not
-    /// see an opt-out before its time, so its signals wait for [`OptOuts::finish`].
+    /// Records the opt-outs found so far, before the next row can trigger a message. In a history import, opt-out signals wait
+    /// for [`OptOuts::finish`]: history sends no messages, and earlier rows must not see a later opt-out.
     pub async fn before_row(
         &mut self,
         unwoken: &mut Unwoken,

@@ -11,7 +11,7 @@ use std::sync::Arc;
 /// The number of identifiers to look up in one request.
 const BATCH: usize = 1_000;
 
-/// The connections between identifiers that the files and the server know.
+/// Groups identifiers by person, using the links in the files and those on the server.
 pub(super) struct Linked {
     client: Client,
     pub people: Arc<People>,
@@ -35,7 +35,7 @@ impl Linked {
             people: Arc::new(People::new(identity_settings(settings))),
             unresolved: Vec::new(),
         };
-        // A file that cannot be read is reported when its turn comes.
+        // Skip unreadable files here. The error is reported when they are imported.
         let readable = files.iter().filter(|path| path.is_file());
         for mut reader in readable.filter_map(|path| mapping.open(path).ok()) {
             while let Ok(Some(row)) = reader.next_row() {
@@ -64,8 +64,8 @@ impl Linked {
         Ok(())
     }
 
-    /// The lanes in which a row must wait for earlier rows. A streamed row may connect groups that were separate until
-    /// now, so it waits in the lanes of all of them.
+    /// Returns a row's ordering keys (lanes), one for each group of linked identifiers that it touches. A streamed row may join
+    /// groups that were separate until now, so it must wait for the earlier rows of all of them.
     pub async fn lanes(&mut self, signal: &Signal) -> Result<Vec<u64>, CliError> {
         let mut all = self.people.identifiers(signal);
         let mut unknown = all.clone();

@@ -10,7 +10,7 @@ use sojourn_proto::v1;
 use sojourn_sdk::{Client, Code, Error, Signal};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The age from which a row counts as old. A nightly export is younger.
+/// The age at which a row counts as old. It is long enough that a nightly export causes no warning.
 const OLD: SignedDuration = SignedDuration::from_hours(24);
 
 /// The old rows seen so far.
@@ -97,7 +97,7 @@ impl OldRows {
         }
     }
 
-    /// The warning, if old rows can trigger actions. `counted`: every row has been seen.
+    /// Returns a warning if old rows can trigger actions. `counted` is true if every row has been scanned.
     async fn warning(&mut self, client: &Client, counted: bool) -> Option<String> {
         const ADVICE: &str = "use --history to import them without actions";
         if self.by_type.is_empty() {
@@ -155,7 +155,7 @@ impl Acting {
         })
     }
 
-    /// `journey offer (email, webhook)`.
+    /// Describes the journey and its actions, as in `journey offer (email, webhook)`.
     fn describe(&self) -> String {
         match &self.compiled {
             Some(compiled) => {
@@ -167,7 +167,7 @@ impl Acting {
     }
 }
 
-/// The kinds of a journey's actions that reach beyond the server's log.
+/// The kinds of action that a journey has, except those that only write to the server's log.
 fn action_kinds(compiled: &Compiled) -> BTreeSet<&'static str> {
     let kinds = compiled.actions().map(|action| action.kind);
     let outward = kinds.filter(|kind| !kind.goes_to(Destination::Log));

@@ -29,7 +29,7 @@ pub(super) struct Batch {
     pub by_time: bool,
     /// Whether the rows are sent as history, customer by customer.
     pub history: bool,
-    /// Whether the notes on its rows were printed.
+    /// Whether the files were scanned in advance, so that warnings about their rows have already been printed.
     pub seen: bool,
 }
 
@@ -72,11 +72,11 @@ pub(super) fn plan(
         };
         files.iter().map(batch).collect::<Vec<_>>()
     };
-    // the standard input can be read only once
+    // Skip the ordering scan if the user chose file order, or if an input such as stdin can be read only once.
     if order == Some(Order::File) || !files.iter().all(|path| path.is_file()) {
         if old.is_watching() {
             for path in files.iter().filter(|path| path.is_file()) {
-                // A file that cannot be opened is reported when its turn comes.
+                // Skip unreadable files here. The error is reported when they are imported.
                 let _ = follow(path, mapping, |signal| {
                     old.see(signal);
                 });
@@ -207,7 +207,7 @@ impl Batch {
         }
         let mut spool = Spool::new(self.by_time).with_stage_columns(&mapping.stage_columns);
         if linked.is_some() {
-            // The groups are complete only once standard input has been read, so the rows are sorted afterwards.
+            // Rows can be grouped by person only after all input, including stdin, has been read, so sort them afterwards.
             spool = Spool::new(false);
         } else if self.history {
             spool = spool.by_customer();
@@ -226,7 +226,7 @@ impl Batch {
                         spool.push(file, &row).map_err(|e| failed(&e))?;
                     }
                     Ok(None) => break,
-                    // Without the rest of a customer's history, timers would fire that those rows prevent.
+                    // Importing partial history would fire timers that the unread rows should have cancelled.
                     Err(e) if self.history => {
                         return Err(failed(&format_args!("{e}; nothing was imported")));
                     }

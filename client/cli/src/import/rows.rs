@@ -41,14 +41,14 @@ enum Answer {
     Bad(RowError),
 }
 
-/// Signals have no effective deadline, because the import has its own timeout. Abandoning a signal while the customer's next
-/// one is still sent could reorder them.
+/// Returns a deadline that is effectively never reached, since the import has its own timeout. If a signal expired and the
+/// customer's next one were still sent, they could be processed out of order.
 fn far() -> Instant {
     Instant::now() + Duration::from_secs(365 * 86_400)
 }
 
-/// The signal that ends a customer's history in place of `signal`, if that is their last. It has the same source, because
-/// a token may be restricted to that.
+/// If `signal` is the last in its customer's history, returns the end-of-history request to send should it be refused. The
+/// request has the same source, because the token may be restricted to that source.
 fn ends_history_of(signal: &Signal, people: Option<&People>) -> Option<Signal> {
     if signal.wire.history() != v1::History::Last {
         return None;
@@ -71,7 +71,7 @@ pub(super) struct Rows<'a> {
 }
 
 impl Rows<'_> {
-    /// Sends every row and counts its answer.
+    /// Sends every row and counts the results.
     pub async fn all(
         &mut self,
         source: &mut Source,
@@ -110,7 +110,7 @@ impl Rows<'_> {
                         let people = self.seen.linked.as_ref().map(|linked| &*linked.people);
                         let signal = row.signal.as_ref().ok();
                         let ends_history = signal.and_then(|s| ends_history_of(s, people));
-                        // the standard input could not be checked in advance
+                        // Check for old rows here too, because stdin could not be scanned in advance.
                         if row.signal.as_ref().is_ok_and(|s| self.seen.old.see(s)) {
                             self.seen.old.warn(self.client, output).await;
                         }
@@ -202,7 +202,7 @@ impl Rows<'_> {
     async fn end_history(&self, end: &Signal) -> Result<(), CliError> {
         let client = self.client.with_deadline(self.args.patience);
         match client.send(end.clone()).await {
-            // an invalid identifier has no history
+            // Ignore `Invalid` errors: an invalid identifier has no history to end.
             Ok(Outcome::Refused(error) | Outcome::Unknown(error)) | Err(error)
                 if !error.is_invalid() =>
             {

@@ -25,11 +25,11 @@ pub(super) struct Rows {
     history: bool,
     /// The row after the one that was returned last.
     peeked: Option<sojourn_formats::Next>,
-    /// The groups of a history import into a workspace that links identifiers.
+    /// The identifiers grouped by person, for a history import into a workspace that links identifiers.
     people: Option<Arc<People>>,
-    /// The strongest identifiers of the current group's earlier rows.
+    /// The highest-ranking identifier of each earlier row of the current person.
     unfinished: BTreeSet<Identifier>,
-    /// Those of the group that the last row completed.
+    /// The contents of `unfinished`, moved here when the person's last row is returned.
     finished: BTreeSet<Identifier>,
 }
 
@@ -78,7 +78,8 @@ pub(super) struct Next {
     /// The row's position in sending order, from 1, which is used for resuming.
     pub place: u64,
     pub row: Row,
-    /// Further identifiers whose history ends with this row. A conflict may have kept their customers separate.
+    /// The person's other identifiers, whose history also ends with this row. Each is ended explicitly, because a linking
+    /// conflict may have left it as a separate customer.
     pub also_ends: BTreeSet<Identifier>,
 }
 

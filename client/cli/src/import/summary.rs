@@ -22,12 +22,12 @@ const ORDER: [&str; 10] = [
     "duplicate",
 ];
 
-/// Counts by fate.
+/// Row counts by fate, which is a signal's effect, such as `started` or `moved`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Summary {
     /// Rows by fate; a duplicate counts as `duplicate`.
     fates: BTreeMap<String, u64>,
-    /// Rows by what the signal did when it was first decided.
+    /// Rows by the fate of the signal when it was first processed. A duplicate counts under its original fate.
     first: BTreeMap<String, u64>,
     /// Duplicates whose content differs from the original signal's.
     #[serde(default)]
@@ -63,17 +63,17 @@ impl Summary {
         count(&mut self.first, first);
     }
 
-    /// The row that was counted last is a duplicate with other content.
+    /// Counts a duplicate whose content differs from the original signal's.
     pub fn differs(&mut self) {
         self.differ += 1;
     }
 
-    /// The row that was counted last concerned no execution, but is part of a path.
+    /// Counts a row that affected no execution, but was kept in its customer's history.
     pub fn keep_for_paths(&mut self) {
         self.kept += 1;
     }
 
-    /// The number of such rows.
+    /// The number of rows that affected no execution, but were kept in their customers' history.
     pub fn kept_for_paths(&self) -> u64 {
         self.kept
     }
@@ -158,7 +158,8 @@ impl Summary {
             .filter(|f| !ORDER.contains(f));
         for fate in ORDER.into_iter().chain(others) {
             if fate == "no_match" {
-                // Only a signal that was kept can have a duplicate.
+                // Split `no_match` into kept and dropped signals. All duplicates count as kept, because the server does not
+                // remember dropped signals.
                 let all = |map: &BTreeMap<String, u64>| map.get(fate).copied().unwrap_or_default();
                 let dropped = all(&self.fates).saturating_sub(self.kept);
                 let first = all(&self.first).saturating_sub(dropped);

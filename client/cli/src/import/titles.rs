@@ -29,7 +29,8 @@ pub(super) async fn assign_types(
         .iter()
         .any(|activity| !is_name(activity) && !is_titled(activity))
     {
-        // If titles cannot be saved, a type without one may be from this caller's last import of the same activity.
+        // The empty `put_titles` call tests whether the caller may save titles. If not, an untitled type may come from their
+        // own earlier import of the same activity, so existing types must not count as taken.
         let types = async {
             client.put_titles(Vec::new(), true, "").await?;
             client.signal_types(None).await
@@ -68,7 +69,7 @@ impl Titles {
         }
     }
 
-    /// Saves the titles that the server lacks. The import does not depend on this.
+    /// Saves the titles that the server lacks. A failure does not stop the import.
     pub async fn tell(&mut self, client: &Client, output: &mut Output) {
         if self.uploaded == self.all.len() {
             return;

@@ -14,7 +14,7 @@ const CONCURRENCY: usize = 64;
 #[derive(Default)]
 pub(super) struct Unwoken {
     executions: BTreeSet<String>,
-    /// Their customers, each with the source of a row, because a token may be restricted to that.
+    /// The customers to wake, each with the source of one of their rows, because the token may be restricted to that source.
     customers: BTreeMap<Identifier, String>,
     woken: usize,
 }

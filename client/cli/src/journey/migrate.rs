@@ -95,7 +95,7 @@ pub(super) async fn rollback(
         ));
         return Ok(Exit::Done);
     }
-    // Publishing comes first, so that nobody enters the abandoned version after the batch has made its list.
+    // Publish first. Otherwise customers could enter the abandoned version after the batch has selected its executions.
     let request = v1::PublishRequest {
         text: wanted.text,
         actor: args.run.actor().to_owned(),
@@ -140,7 +140,7 @@ async fn show_plan(
     if !output.json() {
         output.data(plan::text(journey, migration, &plan));
     } else if !run.yes || !problems.is_empty() {
-        // Otherwise the batch is the command's one JSON value.
+        // With `--json`, print only one document: the plan if no batch will start, and otherwise the batch.
         output.value(&plan::json(journey, migration, &plan));
     }
     if problems.is_empty() {

@@ -31,7 +31,7 @@ fn element(field: &FieldDescriptor) -> Kind {
     }
 }
 
-/// One of two different values.
+/// Returns one of two distinct sample values of this type.
 fn scalar(kind: &Kind, is_second: bool) -> Value {
     let number = 1 + u8::from(is_second);
     match kind {

@@ -24,7 +24,7 @@ fn only_the_listed_fields_are_omitted() {
         "Endpoint.disabled",
         "JourneyInfo.deleted",
         "Value.null",
-        // These would make the outputs for an unchanged object differ.
+        // These fields vary even when the object is unchanged, so they would make the output unstable.
         "Endpoint.put_at",
         "GetCustomerResponse.age_ms",
         "GetCustomerResponse.position",

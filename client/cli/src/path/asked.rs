@@ -126,13 +126,14 @@ pub(super) struct Opened {
 }
 
 impl LogArgs {
-    /// The configuration file with the flags applied. `ages` says what becomes of times such as `7d` and `now`.
+    /// Returns the configuration file with the flags applied. `ages` controls whether times such as `7d` and `now` are
+    /// resolved.
     pub fn config(&self, ages: Ages) -> Result<Value, CliError> {
         let mut config = match &self.config {
             Some(path) => config(path)?,
             None => Value::Object(Map::new()),
         };
-        // a server of an earlier version does not know these keys
+        // Set these keys only when their flags are given, because older servers do not know them.
         if self.details {
             config["details"] = true.into();
         }
@@ -173,7 +174,7 @@ impl LogArgs {
     }
 
     fn add_times(&self, config: &mut Value, ages: Ages) -> Result<(), CliError> {
-        // The configuration can choose another zone for the report than the one that a file's times are in.
+        // The report uses the file's time zone, unless the configuration sets its own.
         let zone = self.mapping.mapping()?.zone;
         let zone = zone.as_ref().and_then(|zone| zone.iana_name());
         if let Some(zone) = zone.filter(|zone| *zone != "UTC" && config.get("time_zone").is_none())
@@ -206,13 +207,13 @@ impl LogArgs {
             Ok(_) => Ok(Some(text.to_owned())),
             // Reports also accept a local time that is followed by the name of a zone.
             Err(_) if text.parse::<jiff::civil::DateTime>().is_ok() => Ok(Some(text.to_owned())),
-            // These are the exit codes of any other invalid configuration, for a file and for a server.
+            // Use the same exit code as for any other invalid configuration: 2 with a file, and 1 with a server.
             Err(why) if self.log.is_some() => Err(CliError::usage(format!("{flag}: {why}"))),
             Err(why) => Err(CliError::no(format!("{flag}: {why}"))),
         }
     }
 
-    /// What to call the cases, since a definition or a journey can give a customer several.
+    /// The noun for a report's cases. It is "paths" with a definition or journey, since one customer can then have several.
     pub fn noun(&self) -> &'static str {
         match self.definition.is_some() || self.stages_of.is_some() {
             true => "paths",
@@ -220,7 +221,7 @@ impl LogArgs {
         }
     }
 
-    /// The configuration, including the model.
+    /// Returns the report configuration, including the process model that `--model` names.
     pub async fn asked(&self, global: &GlobalOpts) -> Result<Value, CliError> {
         let mut config = self.config(Ages::Resolved)?;
         if let Some(name) = &self.model {
@@ -445,7 +446,7 @@ async fn of_server(
                 .await
         }
     };
-    // A server of an earlier version does not have this report.
+    // Older servers have no `warnings` report, so retry without it.
     if answer
         .as_ref()
         .is_err_and(|e| sojourn_proto::legacy::lacks_report(&e.to_string(), WARNINGS))

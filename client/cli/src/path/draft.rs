@@ -85,7 +85,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Summarises the draft's test in one sentence.
+/// Displays how many customers take the same route through the drafted journey as they did in the log.
 struct ProofText(Proof);
 
 impl std::fmt::Display for ProofText {

@@ -14,7 +14,7 @@ const STEPS: usize = 12;
 /// The reports that the overview is made from.
 pub(super) const REPORTS: &str = "summary,throughput,variants,bottlenecks,dropoff";
 
-/// An overview: `top` paths, waits and ends.
+/// Formats a summary, followed by the `top` paths, bottlenecks and drop-off points.
 pub(super) fn text(found: &Found, top: usize) -> Result<String, CliError> {
     let (summary, time) = (found.read(&key::SUMMARY)?, found.read(&key::THROUGHPUT)?);
     if summary.cases == 0 {

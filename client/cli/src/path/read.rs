@@ -63,7 +63,7 @@ impl LeftOut {
             .collect()
     }
 
-    /// `what` is the noun for the skipped items.
+    /// Prints one warning per reason. `what` is the noun for the skipped items, such as `row`.
     pub fn tell(&self, what: &str, output: &mut Output) {
         for reason in &self.0 {
             output.talk(format_args!(
@@ -135,11 +135,12 @@ pub(super) fn log(
     for path in files {
         let mut mapping = mapping(path, query, flags, &keys)?;
         if asked.is_some() || !properties.is_empty() {
-            // Only the conditions know which fields they need.
+            // Conditions and properties may read any field, so keep all data that the flags select.
             mapping.data = flags.mapping()?.data;
         }
         mapping.keep_types = called == Called::Texts;
-        // Exports often overlap, and a server would count their common rows once.
+        // With several files, rows need IDs for deduplication: exports often overlap, and a server would count shared rows
+        // once.
         mapping.without_ids = files.len() == 1;
         inputs.push((path.as_path(), mapping));
     }
@@ -382,7 +383,7 @@ impl<'a> Keys<'a> {
         }
     }
 
-    /// Adds the event if it counts, and returns whether it does.
+    /// Adds the signal to the log as an event, unless the query excludes it. Returns whether it was added.
     fn add(
         &self,
         signal: &Signal,

@@ -52,7 +52,8 @@ pub(super) async fn run(
         }
         None => json!({}),
     };
-    // The signals' IDs derive from this, so that repeating the command sends nothing twice.
+    // The signal IDs are derived from the configuration. Keep times such as `7d` unresolved, so that repeating the command
+    // gives the same IDs and sends nothing twice.
     let mut config = args.log.config(Ages::AsTyped)?;
     if config["filter"].as_array().is_none_or(Vec::is_empty) {
         let text = "this would be sent to everybody: add --filter, --since or --until";

@@ -7,7 +7,7 @@ use sojourn_sdk::Client;
 use sojourn_sdk::wire::EnableOneTimeCodesRequest;
 use std::io::IsTerminal as _;
 
-/// The light modules that a QR code needs around it.
+/// The width of the blank border (quiet zone) around a QR code, in modules.
 const MARGIN: usize = 4;
 pub(crate) const CODE_PROMPT: &str = "One-time code or recovery code";
 

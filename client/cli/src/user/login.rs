@@ -133,8 +133,8 @@ pub(super) async fn accept(
     save(&client, session, output)
 }
 
-/// Asks for the second factor that a login was refused for, and returns the new key, if there is one, and the code. Any
-/// other refusal is passed on.
+/// Prompts for a one-time code if the login was refused for lack of one. Returns the authenticator key, if one had to be set
+/// up, and the code. Any other refusal is returned as an error.
 async fn second_factor(
     refusal: sojourn_sdk::Error,
     client: &Client,
@@ -181,7 +181,7 @@ pub(super) async fn forgot_password(
 }
 
 fn save(client: &Client, session: LoginResponse, output: &mut Output) -> Result<Exit, CliError> {
-    // They cannot be shown again, so they must not depend on saving the token.
+    // Print the recovery codes first: they cannot be shown again, and saving the token may fail.
     if !output.json() && !session.recovery_codes.is_empty() {
         codes::print_recovery_codes(&session.recovery_codes, output);
     }

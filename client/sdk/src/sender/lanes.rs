@@ -1,9 +1,10 @@
-//! First-in, first-out lanes. A signal is in one lane for each identifier that orders it, and may be sent once it is at
-//! the front of all of them. Signals join their lanes in one order, so they cannot block each other forever.
+//! FIFO queues (lanes) that keep each customer's signals in order. A signal joins one lane for each identifier that it is
+//! ordered by, and may be sent once it is at the front of all of them. Every lane is in submission order, so signals cannot
+//! deadlock.
 
 use std::collections::{HashMap, VecDeque};
 
-/// The numbers of waiting signals, by lane.
+/// The sequence numbers of the waiting signals in each lane.
 #[derive(Default)]
 pub(super) struct Lanes(HashMap<u64, VecDeque<u64>>);
 
@@ -25,7 +26,7 @@ impl Lanes {
         self.0.get(&lane)?.front().copied()
     }
 
-    /// The signals directly behind one, in any of its lanes.
+    /// The signal directly behind signal `number` in each of its lanes.
     pub fn behind<'a>(&'a self, lanes: &'a [u64], number: u64) -> impl Iterator<Item = u64> + 'a {
         lanes.iter().filter_map(move |lane| {
             let queue = self.0.get(lane)?;

@@ -1,4 +1,4 @@
-//! The sender's bidirectional streams, one per node, which reconnect with backoff.
+//! The sender's links: one bidirectional signal stream per node, reopened with backoff when it fails.
 
 use super::DECODE_MAX;
 use super::routes::LinkId;
@@ -50,7 +50,7 @@ pub(super) enum Event {
     Answers(v1::StreamResponse),
     /// The link failed to open, so nothing was sent.
     Failed(Error),
-    /// It ended, with or without a reason.
+    /// An open stream ended. The error is `None` if the server closed it normally.
     Broke(Option<Error>),
 }
 
@@ -78,7 +78,7 @@ impl Links {
             .any(|l| matches!(l.state, State::Open(_)))
     }
 
-    /// Whether none is open and every attempt failed in a way that a retry cannot fix.
+    /// Whether every link's last attempt failed in a way that a retry cannot fix.
     pub fn all_hopeless(&self) -> bool {
         self.links.values().all(|l| l.hopeless)
     }
@@ -166,7 +166,7 @@ impl Link {
             },
             State::Open(stream) => match stream.answers.poll_next_unpin(context) {
                 Poll::Ready(Some(Ok(answers))) => match rejection(&answers) {
-                    // Resend the signals on a new stream, which gets the next token.
+                    // The token was rejected, but its file may have a new one. Reopen the stream and resend the signals.
                     Some(error) if self.transport.may_recover(&error) => Event::Broke(Some(error)),
                     _ => {
                         self.failures = 0;
@@ -235,7 +235,7 @@ async fn open_stream(channel: Channel) -> Result<Stream, Error> {
 fn unreachable(status: &tonic::Status) -> Error {
     let error = Error::of_status(status);
     match error.code() {
-        // nothing was sent on it, so whatever happened, no signal is in doubt
+        // No signal has been sent yet, so report an unreachable node rather than an unknown outcome.
         Code::Internal | Code::Cancelled | Code::Deadline | Code::Unreachable => {
             Error::no_answer(&root_cause(status))
         }

@@ -58,7 +58,7 @@ pub(crate) type Answer = Result<Outcome, Error>;
 pub(crate) struct Submit {
     pub workspace: Arc<str>,
     pub signal: v1::Signal,
-    /// The lanes in which it takes its turn; empty for the lane of its first identifier.
+    /// The signal's ordering keys (see [`Lanes`]). If empty, it is ordered by its first identifier.
     pub lanes: Vec<u64>,
     pub deadline: Instant,
     pub reply: oneshot::Sender<Answer>,
@@ -156,7 +156,7 @@ impl SignalQueue {
             .all(|e| e.reply.as_ref().is_none_or(oneshot::Sender::is_closed))
     }
 
-    /// Whether a connection is needed: something has no final answer yet.
+    /// Whether any signal still lacks a final result, so that a connection is needed.
     pub fn wants_connection(&self) -> bool {
         !self.entries.is_empty()
     }
@@ -271,7 +271,7 @@ impl SignalQueue {
             entry.state = State::Sent(link, now);
             load.signals += 1;
             load.bytes += entry.bytes;
-            // Also when there is no other link yet: one may open before this one answers.
+            // Schedule the timeout check even if this is the only link, since another may open before the response arrives.
             self.look_at.get_or_insert(now + TRY_LOOK);
             return Some(v1::StreamRequest {
                 number,
@@ -281,7 +281,7 @@ impl SignalQueue {
         }
     }
 
-    /// The node at the end of a link answered signal `number`.
+    /// Handles the response to signal `number` that arrived on `link`.
     pub fn answer(
         &mut self,
         link: LinkId,
@@ -449,7 +449,8 @@ impl SignalQueue {
         heaps.into_iter().flatten().min()
     }
 
-    /// The deadline of a signal has passed.
+    /// Handles an expired deadline. A signal that a server may have processed is reported as unknown, and retried for [`GHOST`]
+    /// longer. Any other signal fails.
     fn expire(&mut self, number: u64) {
         let Some(entry) = self.entries.get_mut(&number) else {
             return;
@@ -502,8 +503,8 @@ impl SignalQueue {
         Error::new(Code::Overloaded, why)
     }
 
-    /// Delivers a final result. A definite one unblocks the customer's next signal. Any other also fails the signals queued
-    /// behind it, to preserve their order.
+    /// Delivers a signal's final result. `Ok` unblocks the customer's next signal. `Err` also fails the signals queued behind
+    /// this one, so that they cannot overtake it.
     fn finish(&mut self, number: u64, answer: Answer) {
         if answer.is_err() {
             let (mut behind, mut unvisited) = (BTreeSet::new(), vec![number]);

@@ -146,7 +146,7 @@ impl Token {
 }
 
 impl State {
-    /// Keeps the current token if the file is missing or empty, as it is for a moment while it is being replaced.
+    /// Rereads the token file. Keeps the current token if the file is missing or empty, as it briefly is while being replaced.
     fn reload(&mut self, file: &Path) {
         self.read_at = Instant::now();
         if let Ok(header) = read(file)

@@ -5,6 +5,6 @@ use crate::json::completeness::omitted;
 fn only_the_listed_fields_are_omitted() {
     let omitted = [omitted(status), omitted(plan), omitted(verify)];
     let omitted: Vec<_> = omitted.into_iter().flatten().collect();
-    // A verified shard has its number beside its position.
+    // `Position.shard` is redundant, because the output of `verify` already has the shard's number.
     assert_eq!(omitted, ["Position.shard"]);
 }

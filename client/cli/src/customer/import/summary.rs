@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
 
-/// The rows of each kind that are printed for a person, and with `--json`.
+/// The maximum number of rejected rows, and of warnings, to list in text output (`SHOWN`) and with `--json` (`KEPT`).
 const SHOWN: usize = 20;
 const KEPT: usize = 1_000;
 
@@ -26,14 +26,14 @@ pub(super) struct Summary {
     unsubscribed: u64,
     suppressed: u64,
     stay_unsubscribed: u64,
-    /// The number of date entries for each journey, and the earliest.
+    /// For each journey, the number of entries that imported dates schedule, and the time of the earliest.
     date_entries: BTreeMap<String, (u64, i64)>,
     running_journeys: BTreeMap<String, u64>,
     /// Receives every rejected row.
     writer: Option<TableWriter<File>>,
 }
 
-/// Rows with a remark, which is in their `error`.
+/// A count of rows that were rejected or have a warning, with the first few. Each row's message is in its `error` field.
 #[derive(Default)]
 pub(super) struct Remarks {
     pub count: u64,

@@ -127,7 +127,7 @@ fn read(path: &Path, args: &FileArgs) -> Result<v1::ErasureList, String> {
     })
 }
 
-/// Fails only if the remaining rows would fail too.
+/// Erases one row's customer. Returns `Err` only for a failure that would affect the remaining rows too.
 async fn erase_row(client: &Client, args: &EraseArgs, row: &ErasureRow) -> Result<Report, Error> {
     if row.customer.is_none() {
         return Ok(Report::local("invalid", true, row.error.clone()));

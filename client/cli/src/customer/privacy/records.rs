@@ -24,7 +24,7 @@ impl ScopeArgs {
     }
 }
 
-/// Whether the search found more than the customer whom the identifier leads to.
+/// Whether the search found any record besides the customer that the identifier resolves to.
 pub(super) fn has_others(records: &[FoundRecord]) -> bool {
     records.iter().any(|one| one.relation() != RecordMatch::Key)
 }

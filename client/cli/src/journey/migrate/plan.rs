@@ -20,7 +20,7 @@ pub(super) fn text(
     )];
     if plan.executions > 0 {
         sections.push(stages(plan));
-        // The effects mean little until every occupied stage has a counterpart.
+        // Show timers and effects only if every stage with executions maps to a stage of the new version.
         if plan.stages.iter().all(|stage| stage.problem.is_empty()) {
             sections.extend([timers(plan), effects(plan)]);
         }

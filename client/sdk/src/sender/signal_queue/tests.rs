@@ -4,7 +4,7 @@ use super::*;
 use crate::nodes::address;
 use crate::topology::View;
 
-/// The only link of most cases.
+/// The link for tests that need only one.
 const ONE: LinkId = 1;
 
 fn signal(customer: &str, id: &str) -> v1::Signal {
@@ -40,7 +40,7 @@ impl Fixture {
         self.routes(&View::default(), open);
     }
 
-    /// These links are open, to the nodes with these numbers.
+    /// Opens these links with the given topology. Link N leads to node N.
     fn routes(&mut self, view: &View, open: &[LinkId]) {
         let open = open.iter().map(|id| (*id, address(&format!("n{id}:1"))));
         self.queue.set_routes(Routes::new(view, &open.collect()));
@@ -351,7 +351,7 @@ fn what_waits_behind_a_signal_that_was_not_taken_is_not_sent_either() {
         assert!(matches!(answer.try_recv(), Ok(Err(e)) if e.is_retryable()));
     }
     assert_eq!(fixture.ids(), ["3"]);
-    // a new one starts over
+    // A signal that is added after the failure is sent normally.
     let _third = fixture.add("ada", "4");
     assert_eq!(fixture.ids(), ["4"]);
 }
@@ -380,7 +380,7 @@ fn a_late_answer_to_nothing_changes_nothing() {
     assert_eq!(fixture.queue.sent[&ONE].signals, 1);
 }
 
-/// Two shards, owned by nodes 1 and 2; `low` and `high` are customers of them.
+/// Returns a topology of two shards, owned by nodes 1 and 2, and one customer in each shard.
 fn halves() -> (View, String, String) {
     let node = |id: u64| v1::NodeInfo {
         id,
@@ -474,7 +474,7 @@ fn who_is_no_owner_is_not_asked_again_while_there_is_another() {
         (fixture.ids_on(1).len(), fixture.ids_on(2)),
         (0, vec!["1".into()])
     );
-    // overload is no reason to go elsewhere
+    // An overload error does not make the signal avoid a link, so it returns to its shard's owner.
     fixture.error_on(2, sent[0].0, tonic::Code::ResourceExhausted);
     fixture.pass(PAUSE_MAX);
     assert_eq!(fixture.ids_on(1), ["1"]);
