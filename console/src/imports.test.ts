@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 
 const src = dirname(fileURLToPath(import.meta.url));
 
-// What a folder may import from others. Pages, besides, do not import one another.
+// The folders that each folder may import from. In addition, pages must not import one another.
 const allowed: Record<string, string[]> = {
   styles: [],
   format: [],

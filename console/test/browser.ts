@@ -1,9 +1,10 @@
-// The browser of the stories, and its tabs. A new tab starts a process and compiles all scripts again, so stories reuse them.
+// The browser and tabs for end-to-end tests. Tabs are reused, because a new one starts a process and recompiles all
+// scripts.
 import { existsSync } from "node:fs";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { useBuilt } from "./built";
 
-// The headless shell first: the whole browser builds a window with all its parts for each user.
+// Prefer the headless shell, because the full browser builds a complete window for each test user.
 const places = [
   process.env.CHROMIUM,
   "/usr/bin/chromium-headless-shell",
@@ -12,7 +13,7 @@ const places = [
   "/usr/bin/google-chrome",
 ];
 
-/** A page of a story lives for seconds: emulating a GPU and optimising its scripts cost more than they save. */
+/** Test pages live for seconds, so GPU emulation and JIT optimisation cost more than they save. */
 const shortLived = ["--disable-gpu", "--disable-software-rasterizer", "--js-flags=--no-opt --no-maglev"];
 
 export function launch(flags = shortLived): Promise<Browser> {
@@ -24,12 +25,12 @@ export function launch(flags = shortLived): Promise<Browser> {
 
 let shared: Promise<Browser> | undefined;
 
-/** One browser for all files of stories. Playwright closes it when their process ends. */
+/** One browser for all test files. Playwright closes it when the process ends. */
 export const sharedBrowser = () => (shared ??= launch());
 
 const idle = new Set<Page>();
 
-/** A blank tab that shares nothing with other tabs. Its cache and storage may be those of an earlier story. */
+/** A blank tab, isolated from other tabs. It may still have an earlier test's cache and storage. */
 export async function takeTab(browser: Browser): Promise<Page> {
   const used = [...idle].find((tab) => tab.context().browser() === browser);
   if (used) {
@@ -37,7 +38,7 @@ export async function takeTab(browser: Browser): Promise<Page> {
     return used;
   }
   const tab = await browser.newPage({
-    // The proxies of the stories have self-signed certificates.
+    // The test proxies have self-signed certificates.
     ignoreHTTPSErrors: true,
     reducedMotion: "reduce",
     locale: "en-GB",

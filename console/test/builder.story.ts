@@ -18,7 +18,7 @@ beforeAll(() => {
 });
 afterEach(everybodyLeaves);
 
-/** A workspace of its own, in which the colour example is live. */
+/** Publishes the journey in examples/colour to a workspace. */
 async function published(workspace: string): Promise<string> {
   const endpoint = { name: "scoring", url: `${inject("console")}/score` };
   await api.journeys.putEndpoint({ workspace, endpoint, actor: "Ada" });
@@ -30,7 +30,7 @@ async function published(workspace: string): Promise<string> {
 
 const live = async (workspace: string) => (await api.journeys.get({ workspace, journey: "loan" })).text;
 
-/** The lines that are gone, and those that came, in their order. */
+/** The removed and added lines, in order. */
 function difference(before: string, after: string) {
   const [a, b] = [before.split("\n"), after.split("\n")];
   return { gone: a.filter((line) => !b.includes(line)), come: b.filter((line) => !a.includes(line)) };
@@ -39,7 +39,7 @@ function difference(before: string, after: string) {
 const card = (page: Page, stage: string) => page.locator(`[data-stage="${stage}"]`);
 const row = (page: Page, stage: string, way: number) => card(page, stage).locator(`[data-way="${way}"]`);
 const text = (page: Page) => page.locator(".cm-content");
-/** Cards and picture have stopped moving, as they do when a form opens below: who draws an arrow waits for that. */
+/** Waits until the canvas stops moving, for example after a form opens, so that a drag hits its target. */
 async function settled(page: Page) {
   await page.locator('[data-settled="true"]').waitFor();
   await page.locator(".react-flow__viewport").evaluate(async (picture: HTMLElement) => {
@@ -98,7 +98,7 @@ describe("the builder", () => {
     await row(page, "nudged", 2).locator("[data-handleid]").dragTo(card(page, "live"));
     await row(page, "nudged", 2).click();
     await leadsTo(page).toBe("live");
-    // beside the cards: to a new stage, which one step takes back
+    // Dropping an arrow on empty canvas creates a stage, and one undo removes it.
     await settled(page);
     await card(page, "live").hover();
     const pane = await page.locator(".react-flow__pane").boundingBox();
@@ -147,7 +147,7 @@ describe("the builder", () => {
     await page.keyboard.press("t");
     await chosen(/^1, Signal/);
     await card(page, "reminded").waitFor();
-    // each was one step
+    // Each of the four edits is one undo step.
     for (let step = 0; step < 4; step += 1) await page.keyboard.press("Control+z");
     await page.getByRole("button", { name: "Undo" }).and(page.locator(":disabled")).waitFor();
     await user.sees("No changes");
@@ -246,7 +246,7 @@ describe("the builder", () => {
     await user.click(user.button("Save as test"));
     await page.getByText("1 test passes").waitFor();
     expect(await user.barriers()).toEqual([]);
-    // the journey waits longer: she is elsewhere then
+    // With a longer wait, the test customer is in a different stage, so the test fails.
     await row(page, "applied", 2).click();
     await page.getByLabel("Within", { exact: true }).fill("5");
     await page.getByText("1 of 1 test fails").waitFor();
@@ -302,7 +302,7 @@ describe("the builder", () => {
       await kim.click(kim.button("Keep mine"));
       await kim.sees(/Draft saved at/);
       expect((await draft())?.text).toContain("title: Open");
-      // Bo changed nothing since, and is notified
+      // Bo has no unsaved changes, so he is offered Kim's newer draft.
       await bo.sees(/Kim saved a newer draft at/);
       await bo.click(bo.button("Load it"));
       await card(bo.page, "live").getByText("Open", { exact: true }).waitFor();

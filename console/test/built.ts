@@ -1,5 +1,5 @@
-// What `npm run build` made, in place of the page that the server has: with BUILT=1 a change is tried without compiling
-// the server. Calls go to the server as ever.
+// With BUILT=1, tests load the console from dist/ instead of the server's embedded copy, so a change needs only `npm
+// run build`. API calls still go to the server.
 import { existsSync, readFileSync } from "node:fs";
 import { extname, join } from "node:path";
 import type { BrowserContext } from "playwright-core";
@@ -14,7 +14,7 @@ const kinds: Record<string, string> = {
   ".woff2": "font/woff2",
 };
 
-/** The file of an address; what is no file is an address of the page. */
+/** The response for a path: the file in dist/, or else index.html. */
 export function built(path: string) {
   const folder = join(home, "dist");
   if (!existsSync(folder)) throw new Error("BUILT is set, and there is no dist/: npm run build");
@@ -22,7 +22,7 @@ export function built(path: string) {
   return { body: readFileSync(join(folder, file)), contentType: kinds[extname(file)], headers: policy };
 }
 
-/** The paths that the server answers, and `/auth`, which belongs to the login provider of the stories. */
+/** The paths that the server handles, and `/auth`, which belongs to the test login provider. */
 const notOfTheConsole = /^\/(sojourn\.|v1\/|hooks\/|mail\/|auth\b)/;
 
 /** Playwright cannot intercept the target of a redirect. The server then serves its own page, which needs its own assets. */

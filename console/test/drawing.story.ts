@@ -1,4 +1,4 @@
-// The drawing of a journey: its ends, its zoom levels, and that a large one can be moved.
+// The journey diagram: end stages, zoom levels, and panning a large journey.
 import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";

@@ -1,5 +1,5 @@
-// How smoothly a large drawing moves and a long list scrolls, and how long people wait for a page and a key. It depends on the machine and
-// on what else runs there, so it is measured by hand: `npm run frames`.
+// Measures the frame rates of a large diagram and a long list, and the latency of page loads and key presses. Results
+// depend on the machine and its load, so run it manually: `npm run frames`.
 import type { Page } from "playwright-core";
 import { expect, test } from "vitest";
 import { launch } from "./browser";
@@ -8,7 +8,7 @@ import { User } from "./user";
 import { publish, send, workspace } from "./world";
 
 const stages = 500;
-/** Of each stage; one goes on, the other one back or far ahead. */
+/** A large journey. Each stage has one transition to the next stage, and one that leads back or far ahead. */
 const journey = [
   "journey: large",
   "entry: [{ on: a.start }]",
@@ -21,7 +21,7 @@ const journey = [
   `  - { stage: s${stages - 1}, end: done }`,
 ].join("\n");
 
-/** Frames a second while `act` goes on. */
+/** Measures frames per second while `act` runs. */
 async function frames(page: Page, act: () => Promise<void>): Promise<number> {
   await page.evaluate(() => {
     const counted = { frames: 0, from: performance.now() };
@@ -81,7 +81,7 @@ test("large drawings and long lists move smoothly", { timeout: 300_000 }, async 
     );
     expect(Math.min(moved, scrolled)).toBeGreaterThan(50);
 
-    // what people wait for, in milliseconds
+    // Latencies, in milliseconds.
     const took = async (act: () => Promise<void>) => {
       const from = performance.now();
       await act();
@@ -92,7 +92,7 @@ test("large drawings and long lists move smoothly", { timeout: 300_000 }, async 
       await fresh.open(`/w/${workspace}/`);
       await fresh.sees("Current stages");
     });
-    // nobody is quicker
+    // Pause as a real user would before the next click.
     await fresh.page.waitForTimeout(1_000);
     const next = await took(async () => {
       await fresh.link("Cluster").click();

@@ -10,7 +10,10 @@ let server: Sojourn;
 
 const hour = 3_600_000;
 const week = 168 * hour;
-/** How far a week has gone at an offset from UTC. 5 January 1970 was a Monday. */
+/**
+ * The time since the start of the week, at a UTC offset in hours. 5 January 1970, 96 hours after the epoch, was a
+ * Monday.
+ */
 const elapsed = (offset: number) => (Date.now() + (offset - 96) * hour) % week;
 /** A zone far from the server's, without daylight saving time, in which no week starts during the test. */
 const [timeZone, offset] =

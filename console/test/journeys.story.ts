@@ -1,4 +1,4 @@
-// Journeys as a whole: one that nobody needs any more.
+// Operations on a whole journey, such as deleting it, and its conversion counts.
 import { afterEach, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
 import { apiOf } from "./server";

@@ -1,4 +1,5 @@
-// What holds for every page: no accessibility violations, no text under 12 px, no errors, nothing cut off on narrow screens, and what the first load weighs.
+// Checks every page for accessibility violations, text under 12 px, errors and overflow on narrow screens. Also limits
+// bundle sizes.
 import { gzipSync } from "node:zlib";
 import { afterEach, describe, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
@@ -160,7 +161,7 @@ test("pages are small: Home, then what a drawing adds, then the builder", async 
   const html = (await get("/")).toString();
   const first = [...html.matchAll(/"\/(assets\/[^"]+\.(?:js|css))"/g)].map(([, path = ""]) => path);
   const entry = (await get(`/${first.find((path) => path.includes("/index-"))}`)).toString();
-  // the first script names all files, and for each page the numbers of those that it needs
+  // Vite's entry script lists all chunks, and for each page the indexes of the chunks that it needs.
   const names = [...(/m\.f=\[([^\]]*)\]/.exec(entry)?.[1] ?? "").matchAll(/"([^"]+)"/g)].map(([, path = ""]) => path);
   const page = (name: string) => {
     const needs = new RegExp(
@@ -178,7 +179,7 @@ test("pages are small: Home, then what a drawing adds, then the builder", async 
   };
   // Set each limit 10% above the measured size, so that only a real regression fails.
   expect(await load([...first, ...page("home")])).toBeLessThan(220_000);
-  // most of it is the library that draws
+  // React Flow accounts for most of this page's size.
   expect(await load(page("journey"))).toBeLessThan(116_000);
   expect(await load(page("paths"))).toBeLessThan(35_000);
   expect(await load(page("builder"))).toBeLessThan(208_000);
@@ -202,7 +203,7 @@ test("thousands of executions: few rows in the document, and a lost server is na
   await user.sees(`${who.length.toLocaleString("en-GB")} records`);
   const rows = () => user.page.locator("tbody tr").count();
   expect(await rows()).toBeLessThan(150);
-  // who goes on to the end finds the last one there
+  // Scrolling to the end must reach the last row.
   const end = async () => {
     await user.page.keyboard.press("End");
     return user.page.getByText("c0@example.com", { exact: true }).isVisible();
@@ -211,6 +212,6 @@ test("thousands of executions: few rows in the document, and a lost server is na
   expect(await rows()).toBeLessThan(150);
   await sojourn.stop();
   await user.sees(/The server is not responding \(last updated/);
-  // What was there stays.
+  // The rows that were already loaded stay visible.
   await user.sees("c0@example.com");
 });

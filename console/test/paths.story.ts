@@ -1,4 +1,4 @@
-// Path Finder: the ways that customers take, with figures that are known beforehand.
+// Path Finder, tested on a fixed set of paths whose metrics are known.
 import { readFile } from "node:fs/promises";
 import type { Locator } from "playwright-core";
 import { afterEach, beforeAll, expect, inject, test } from "vitest";
@@ -11,7 +11,7 @@ const browser = await sharedBrowser();
 const space = `paths-${run}`;
 const here = `/w/${space}/paths`;
 
-/** Steps, and the hours between them; how many take this way. */
+/** Each entry is a number of customers and their path, with the hours between its steps. */
 const ways: readonly (readonly [customers: number, way: string])[] = [
   [40, "seen 1 ordered 24 paid"],
   [30, "seen 2 ordered"],
@@ -67,7 +67,7 @@ test("one click shows the paths that customers take, and the map shows where tim
   await user.click(user.page.locator('[data-activity="shop.ordered"]'));
   await user.sees("Followed by");
   expect(user.clicks).toBe(2);
-  // the address is the state
+  // The URL holds all state, so a reload shows the same map.
   const tree = user.page.getByRole("tree");
   const before = await tree.textContent();
   await user.page.reload();
@@ -114,7 +114,7 @@ test("whole paths say how many they cover, and a click shows one in the map", as
   await user.click(user.button("More frequent"));
   await user.sees("Path 4 of 6");
   await user.sees("×2");
-  // an activity leads to the paths through it
+  // An activity links to the paths that go through it.
   await user.click(user.page.locator('[data-activity="shop.paid"]'));
   await user.click(user.button("Paths through it"));
   await user.sees(/^3 paths go through/);
@@ -201,7 +201,7 @@ test("every number opens the customers that it counted", async () => {
   await opens(user.link("53"), "53 customers");
   expect(user.clicks).toBe(1);
   expect(await user.barriers()).toEqual([]);
-  // their map, and further conditions
+  // Switch to the map of these customers, and filter it further.
   await user.click(user.button("Map"));
   await arrow(user, "to ordered: 48").waitFor({ state: "attached" });
   await user.pick("Add filter", "with asked");
@@ -244,7 +244,7 @@ test("two groups are compared, with three clicks from the map", async () => {
   await user.click(row.getByRole("link", { name: "30" }));
   await user.sees(/^30 customers$/);
   await user.page.goBack();
-  // seven customers are too few to tell anything
+  // Seven customers are too few for a significance test.
   await user.pick("Second group: add filter", "with asked");
   await user.sees("Each group needs 30 or more for a significance test.");
   await user.click(user.button("Show all metrics"));
@@ -280,7 +280,7 @@ test("chosen paths become the draft of a journey, with what it would do", async 
   await user.click(user.button("Open draft"));
   await user.page.getByRole("heading", { name: "Quick shop" }).waitFor();
   await user.sees("No problems");
-  // nobody overwrites it by chance
+  // Creating a journey with the same ID must not overwrite the draft.
   await user.open(`${here}#view=paths`);
   await user.click(user.button(/^Create a journey/));
   await user.sees(/^The journey covers 4 paths/);
@@ -351,7 +351,7 @@ test("a view is saved for everybody with two clicks, and opens as it was", async
   await other.click(other.link("Who does not pay"));
   await other.page.getByRole("row", { name: /^ordered 30 30% 36% 30$/ }).waitFor();
   expect(await other.barriers()).toEqual([]);
-  // the search finds it, and it goes for everybody
+  // Search finds the saved view, and deleting it removes it for everyone.
   await other.press("/");
   await other.type("does not");
   await other.page.getByRole("option", { name: /saved view/ }).waitFor();
@@ -454,12 +454,12 @@ test("a path definition shows its stages instead of all signals", async () => {
   const user = await User.with(browser, inject("console"));
   await user.open(here);
   await user.pick("Data source", "From looking to paying");
-  // 53 who paid have one touchpoint more than the others
+  // The 53 customers who paid each have a second touchpoint.
   await user.sees(/^100 customers · 153 events/);
   await arrow(user, "to paid for it: 53").waitFor({ state: "attached" });
   expect(user.page.url()).toContain("of=shop");
   expect(await user.barriers()).toEqual([]);
-  // what it knows of customers is an axis, a condition and a column
+  // The definition's variables can be used as an axis, a condition and a column.
   await user.open(`${here}#view=figures&of=shop`);
   await user.pick("Columns", "None");
   await user.pick("Rows", "bought");
@@ -480,7 +480,7 @@ test("the stages of a journey are paths as well, those of its own past included"
   await user.open(here);
   await user.pick("Data source", "Stages of Shop");
   await user.sees(/^100 entries, 100 customers/);
-  // who ordered was gone before they paid
+  // Customers who ordered had already moved to Gone when they paid.
   await arrow(user, "to Gone: 85").waitFor({ state: "attached" });
   expect(user.page.url()).toContain("stages=shop");
   await user.page.getByLabel("Include stage events").check();

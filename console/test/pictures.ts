@@ -1,4 +1,5 @@
-// Saves every page in both themes, empty, full and broken, into pictures/. To be looked at before submitting.
+// Saves screenshots of every page into pictures/, in both themes: empty, with data, and with the server down. Review
+// them before submitting a change.
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
@@ -88,7 +89,7 @@ const inside: Record<string, Shown> = {
   shard: "/cluster#shard=3",
 };
 
-/** Figures on the dashboard. */
+/** The saved reports that the dashboard shows. */
 const saved = [
   ["Time in stage", "stages=loan&figure=wait"],
   ["Customers by week", "rows=activity&columns=week&as=drawing"],
@@ -97,12 +98,12 @@ const saved = [
 async function save(user: User, name: string) {
   const { page } = user;
   await page.locator("h1").waitFor();
-  // also within a drawing, which is hidden from those who hear the page
+  // A CSS selector also finds loading indicators inside diagrams, which are hidden from role queries.
   await page.locator('[aria-label="Loading"]').first().waitFor({ state: "detached" });
   await page.getByText("run through both texts").waitFor({ state: "detached" });
-  // The last answers; a page that watches a customer is never idle.
+  // Wait briefly for the last responses. A page that watches a customer is never idle.
   await page.waitForLoadState("networkidle", { timeout: 1_000 }).catch(() => undefined);
-  // As much of a long page as says something.
+  // Grow the viewport to fit a long page, up to a limit.
   const { width, height } = page.viewportSize() ?? { width: 1280, height: 800 };
   const whole = await page.evaluate(() => document.documentElement.scrollHeight);
   await page.setViewportSize({ width, height: Math.min(whole, width < 600 ? 1_400 : 1_200) });
@@ -122,7 +123,7 @@ async function tour(
     for (const [name, shown] of Object.entries(pages)) {
       const [address, ...buttons] = typeof shown === "string" ? [shown] : shown;
       await user.open(address);
-      // where the server is gone there is nothing to click
+      // The buttons don't appear while the server is down.
       if (!broken) for (const button of buttons) await user.button(button).click();
       await save(user, `${name}-${state}-${dark ? "dark" : "light"}${width === 1280 ? "" : `-${width}`}`);
     }

@@ -1,4 +1,4 @@
-// A real server, and calls to it as any program makes them.
+// Starts real servers, and provides clients for their public API.
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { createServer } from "node:http";
@@ -46,9 +46,9 @@ export interface Api {
 }
 
 export interface Sojourn {
-  /** Where programs call it. */
+  /** The gRPC URL. */
   url: string;
-  /** Where it serves the console. */
+  /** The console's URL. */
   page: string;
   api: Api;
   /** The processes of `--nodes N`, in order. */
@@ -101,7 +101,7 @@ async function start(command: string[], env: Record<string, string> = {}): Promi
   const addresses = await new Promise<{ url: string; page: string }>((done, fail) => {
     const hear = (bytes: Buffer) => {
       printed += bytes.toString();
-      // of several nodes the first one
+      // With several nodes, this matches the first one's addresses.
       const [, grpc, http] = /gRPC on ([^\s,]+)(?:,| and) HTTP on ([^\s,]+)/.exec(printed) ?? [];
       if (grpc && http && /Ctrl-C|sojourn serves.*\n/.test(printed))
         done({ url: `http://${grpc}`, page: `http://${http}` });
@@ -128,7 +128,7 @@ export interface Receiver {
   stop: () => Promise<void>;
 }
 
-/** Where webhooks go: answers 500 until `works` is set. */
+/** Starts a webhook receiver, which returns 500 until `works` is set. */
 export async function startReceiver(): Promise<Receiver> {
   const receiver: Receiver = { url: "", works: false, stop: async () => undefined };
   const server = createServer((request, response) => {

@@ -1,4 +1,4 @@
-// Starts what all stories share: a server with customers in it, which also serves the page.
+// Starts the seeded server that the end-to-end tests share. It also serves the console.
 import type { TestProject } from "vitest/node";
 import { startReceiver, startSojourn } from "./server";
 import { seed } from "./world";
@@ -13,7 +13,7 @@ declare module "vitest" {
 /** Starts the shared servers, and returns their addresses and a function that stops them. */
 export async function startWorld() {
   const sojourn = await startSojourn("--shards", "4");
-  // Without the console, every story would wait for its timeout.
+  // Fail early if the server has no console, or every test would time out.
   const page = await fetch(sojourn.page);
   const text = await page.text();
   if (!page.ok) {
@@ -33,7 +33,7 @@ export async function startWorld() {
 }
 
 export default async function setup(project: TestProject) {
-  // One that `npm run world` started is used as it is: for those who write stories.
+  // Reuse the server from `npm run world` if WORLD names it, which saves time while writing tests.
   const [shown, server] = (process.env.WORLD ?? "").split(",");
   const world = shown && server ? { console: shown, server, stop: async () => undefined } : await startWorld();
   project.provide("console", world.console);

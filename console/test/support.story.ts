@@ -1,4 +1,4 @@
-// The day of a support person: find a customer, see why nothing happens, and help.
+// A support agent's tasks: finding a customer, seeing why they are stuck, and intervening.
 import type { Route } from "playwright-core";
 import { afterEach, beforeAll, describe, expect, inject, test } from "vitest";
 import { sharedBrowser } from "./browser";
@@ -22,13 +22,16 @@ async function executionOf(who: string, journey = "welcome") {
   return execution;
 }
 
-/** A new customer at rest. A timer moves them after two seconds, and a command is refused where the page showed the stage before. */
+/**
+ * Creates a customer and waits for the two-second timer to move them. Otherwise the page could show the earlier stage,
+ * and the server would refuse commands from it.
+ */
 async function reminded(who: string) {
   await send(api, [{ who: `${who}@example.com`, type: "web.signup" }]);
   await expect.poll(async () => (await executionOf(who)).stage, { interval: 200 }).toBe("nudged");
 }
 
-/** Home, with its figures, where every task begins. */
+/** Opens Home, where every task starts, and waits for its metrics. */
 async function atHome(options?: Parameters<typeof User.with>[2]) {
   const user = await User.with(browser, inject("console"), options);
   await user.open("/");
@@ -84,7 +87,7 @@ describe("a support person", () => {
     await found.getByRole("link", { name: "213007", exact: true }).click();
     await user.page.getByRole("heading", { level: 1, name: "213007" }).waitFor();
     await user.sees("213007@example.com");
-    // known by another identifier, the customer is the same
+    // Another identifier opens the same customer.
     await user.open(`/w/${workspace}/customers#email=213007@example.com`);
     await user.sees(/^Application ID213007$/);
     await user.sees(/^Waiting |^Ended /);
@@ -211,7 +214,7 @@ describe("a support person", () => {
     await reminded(`kit-${run}`);
     const user = await atHome();
     await find(user, `kit-${run}`);
-    // The server does it, and its answer is lost on the way.
+    // The server applies the override, but its response is lost.
     await user.page.route(
       "**/sojourn.v1.Executions/Override",
       async (route) => {

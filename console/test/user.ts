@@ -1,4 +1,4 @@
-// Somebody who uses the console: what they click is counted, and what goes wrong in their browser is kept.
+// A simulated console user, who counts clicks and records browser errors.
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -11,7 +11,7 @@ import { findSmallText } from "./small-text";
 const axeSource = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 interface Options {
-  /** What the console knows as their name; empty: it asks. */
+  /** The user's stored name. If it is empty, the console asks for one. */
   name?: string;
   width?: number;
   height?: number;
@@ -26,7 +26,7 @@ const rules = {
 
 const open = new Set<User>();
 
-/** After each story: nobody stays. One that failed may still be clicking, so its tabs are closed. */
+/** Releases all users after a test. A failed test may still be clicking, so its tabs are closed instead of reused. */
 export async function everybodyLeaves({ task }: TestContext) {
   await Promise.all([...open].map((user) => (task.result?.state === "pass" ? user.handOver() : user.leave())));
 }
@@ -69,7 +69,7 @@ export class User {
     await this.page.goto(`${this.base}${address}`);
   }
 
-  /** Begins a task: what was clicked before belongs to another one. */
+  /** Resets the click count at the start of a task. */
   begin() {
     this.clicks = 0;
   }
@@ -85,7 +85,7 @@ export class User {
     await this.page.keyboard.press(key);
   }
 
-  /** Typing does not count. */
+  /** Types text, which does not count as a click. */
   async type(text: string) {
     await this.page.keyboard.type(text);
   }
@@ -112,7 +112,7 @@ export class User {
   async barriers(): Promise<string[]> {
     const found = await this.page.evaluate(findSmallText, 12);
     if (!(await this.page.evaluate(() => "axe" in globalThis))) {
-      // not page.evaluate, whose `eval` compiles it again for each page
+      // `page.evaluate` uses `eval`, which would recompile axe for every page.
       const session = await this.page.context().newCDPSession(this.page);
       await session.send("Runtime.evaluate", { expression: axeSource });
       await session.detach();
@@ -139,7 +139,7 @@ export class User {
     return this.page.close();
   }
 
-  /** Leaves the tab to the next story. */
+  /** Returns the tab for the next test to reuse. */
   async handOver() {
     open.delete(this);
     await this.initScript.dispose();

@@ -47,7 +47,7 @@ test("somebody takes a task and answers it, and the customer moves on", async ()
   expect(await rows.first().textContent()).toMatch(/Look at ann@example.com.*overdue/);
   await user.click(rows.first().getByRole("button", { name: "Assign to me" }));
   await rows.first().getByText("You", { exact: true }).waitFor();
-  // somebody is sooner with the other one
+  // Ada claims the second task before this user can.
   const { tasks } = await api.tasks.list({ workspace: space });
   await user.page.route("**/sojourn.v1.Tasks/List", (route) => route.abort());
   await api.tasks.claim({ workspace: space, id: tasks[1]?.id, to: "Ada", requestId: "1", actor: "Ada" });
@@ -58,7 +58,7 @@ test("somebody takes a task and answers it, and the customer moves on", async ()
   await user.click(rows.first().getByRole("button", { name: "Complete…" }));
   await user.click(user.page.getByRole("radio", { name: "no", exact: true }));
   await user.sees("The customer moves to Declined.");
-  // typed in another case, it is still the outcome that the journey tests for
+  // "Yes" still matches the journey's outcome, although its letter case differs.
   await user.click(user.page.getByRole("radio", { name: "Other" }));
   await user.page.getByLabel("Value").fill("Yes");
   await user.sees("The customer moves to Granted.");

@@ -1,4 +1,4 @@
-// Journeys and customers to look at: always the same ones.
+// The fixed journeys and customers that tests and screenshots use.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Api, home, type Receiver } from "./server";
@@ -7,7 +7,7 @@ export const workspace = "default";
 
 const example = (path: string) => readFileSync(join(home, "..", "examples", path), "utf8");
 
-/** A journey whose action fails for good while the receiver does not work. */
+/** A journey whose action fails permanently while the webhook receiver returns errors. */
 const score = `
 journey: score
 title: Credit score
@@ -39,11 +39,11 @@ export interface Step {
   by?: string;
 }
 
-/** Different in each run, so that a story can run again to the same server. */
+/** Unique to each run, so that tests can be repeated against the same server. */
 export const run = Date.now().toString(36);
 
 let sent = 0;
-/** Signals in one call: a busy machine answers it in time, too. */
+/** Signals per call, few enough that a busy machine responds within the deadline. */
 const batch = 250;
 
 export async function send(api: Api, steps: readonly Step[], space = workspace) {
@@ -75,7 +75,7 @@ export async function send(api: Api, steps: readonly Step[], space = workspace) 
 export const publish = (api: Api, text: string, actor: string, space = workspace, tests = "") =>
   api.journeys.publish({ workspace: space, text, actor, tests });
 
-/** Those whom stories name. */
+/** The customers that tests refer to by name. */
 const people: Step[] = [
   {
     who: "ada@example.com",
@@ -95,7 +95,7 @@ const people: Step[] = [
   { who: "dan@example.com", type: "web.sigup", ago: 0.1 },
 ];
 
-/** A crowd: how far each gets is decided by their number. */
+/** Generates `count` customers. Each one's index decides how far they get. */
 function crowd(count: number): Step[] {
   return Array.from({ length: count }, (_, at) => {
     const who = `customer${String(at).padStart(5, "0")}@example.com`;
@@ -144,7 +144,7 @@ export interface Size {
   applications: number;
 }
 
-/** Waits for what is about to be. */
+/** Polls until `holds` returns true, for up to two minutes. */
 async function until(what: string, holds: () => Promise<boolean>) {
   const end = Date.now() + 120_000;
   while (!(await holds())) {
@@ -155,7 +155,7 @@ async function until(what: string, holds: () => Promise<boolean>) {
   }
 }
 
-/** Customers of the journey `score` whose action fails for good at `receiver`, which works again afterwards. */
+/** Creates customers in `score` whose action has failed permanently, then makes `receiver` succeed again. */
 export async function fail(api: Api, receiver: Receiver, names: readonly string[], space = workspace) {
   const patience = { attempts: 2, backoffFirstMs: 50, backoffMaxMs: 100, timeoutMs: 2_000, breakerFailures: 1_000 };
   const endpoint = { name: "scoring", url: receiver.url, ...patience };
@@ -171,7 +171,7 @@ export async function fail(api: Api, receiver: Receiver, names: readonly string[
   receiver.works = true;
 }
 
-/** Fills a server. */
+/** Seeds a server with the sample journeys and customers. */
 export async function seed(api: Api, receiver: Receiver, size: Size) {
   receiver.works = true;
   await api.journeys.putEndpoint({ workspace, endpoint: { name: "scoring", url: receiver.url }, actor: "Kim" });

@@ -1,4 +1,4 @@
-// What changed by itself, announced once: as a note at the edge, and to those who hear the page.
+// Announces a change once, as a toast and to screen readers.
 import { useEffect, useState } from "react";
 import style from "./announce.module.css";
 import { Icon } from "./icon";

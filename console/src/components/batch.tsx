@@ -1,11 +1,12 @@
-// The same for one or several: each with an id of its own, so that those without an answer can be asked for again.
+// Applies an operation to one or more records. Each call has its own request ID, so unanswered calls can be retried
+// safely.
 import { type ReactNode, useRef, useState } from "react";
 import { newId } from "../format/ids";
 import { many } from "../format/numbers";
 import { Failed, type ApiError } from "../format/api-error";
 import style from "./batch.module.css";
 
-/** How many at most: one call each. */
+/** The most records that can be processed at once. Each takes one call. */
 export const batchLimit = 100;
 
 interface Result {
@@ -14,9 +15,9 @@ interface Result {
 }
 
 export interface Batch {
-  /** Does what is not done yet. Rejects with `Failed` if something is left. */
+  /** Processes the records that have not succeeded yet. Rejects with `Failed` if any of them fails. */
   act: () => Promise<void>;
-  /** What became of those that failed. */
+  /** The failed records with their errors. */
   results: ReactNode;
 }
 
@@ -42,7 +43,8 @@ export function useBatch<T>(items: readonly Item<T>[], run: (item: T, id: string
       } catch (thrown) {
         if (!(thrown instanceof Failed)) throw thrown;
         results.push({ label, error: thrown.apiError });
-        // What was refused is another request next time; what may have been done is the same one.
+        // Retry a refused request under a new ID. If the outcome is unknown, keep the ID so that it is not applied
+        // twice.
         if (!thrown.apiError.unknown) ids.current.delete(key);
       }
     }

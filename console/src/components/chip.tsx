@@ -3,7 +3,7 @@ import style from "./chip.module.css";
 import { Icon } from "./icon";
 import { Spoken } from "./text";
 
-/** A part of what is asked. `description`: its words for those who hear the button that takes it away. */
+/** A removable filter. `description` names it in the accessible label of the remove button. */
 export const Chip = ({
   children,
   description,

@@ -1,4 +1,4 @@
-// What a table shows, as a file for spreadsheets.
+// Exports a table as CSV.
 
 export type Cell = string | number | Date | undefined;
 

@@ -105,7 +105,7 @@ export function Check({ label, hint, ...others }: { label: ReactNode; hint?: Rea
   );
 }
 
-/** One of a few, all of them in sight. */
+/** A single choice among a few options, which are all visible. */
 export function Choice<T extends string>({
   label,
   value,

@@ -1,4 +1,4 @@
-// Small drawings of one line width. They accompany words and never replace them.
+// Line icons with a uniform stroke width. They are decorative, so each needs a text label.
 const shapes = {
   home: "M2.5 7.5 8 3l5.5 4.5V13a.5.5 0 0 1-.5.5H9.8V10H6.2v3.5H3a.5.5 0 0 1-.5-.5z",
   paths: "M2 8h3.2c2.6 0 2.4-4 5-4H14M5.2 8c2.6 0 2.4 4 5 4H14M12 2l2 2-2 2M12 10l2 2-2 2",

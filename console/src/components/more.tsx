@@ -2,7 +2,7 @@ import { type ReactNode, useState } from "react";
 import style from "./panel.module.css";
 import { Command } from "./text";
 
-/** The same for the terminal, folded. */
+/** A collapsed section with the equivalent CLI command. */
 export function AsCommand({ children }: { children: string }) {
   return (
     <details className={style.more}>

@@ -1,7 +1,7 @@
 import { type ReactNode, useEffect } from "react";
 import style from "./page.module.css";
 
-/** A page: its title, what can be done with it, and the rest below. */
+/** The layout of a page: its title and action buttons above the content. */
 export function Page({
   title,
   named,

@@ -60,7 +60,7 @@ export function ErrorBox({ error, again, children }: { error: ApiError; again?: 
   );
 }
 
-/** One sentence on what would be here, one button, one command. */
+/** An empty state: a short explanation, optionally with a button and a CLI command. */
 export function Empty({
   title,
   icon,

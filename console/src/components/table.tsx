@@ -1,4 +1,4 @@
-// Tables; on narrow screens each row becomes a list of its cells. Of long ones only the rows in sight are in the document.
+// Tables. On narrow screens each row becomes a list of its cells. Long tables render only the visible rows.
 import { lazy, type ReactNode, Suspense } from "react";
 import type { Cell } from "./csv";
 import type LongTable from "./long-table";
@@ -8,16 +8,16 @@ import { Spoken } from "./text";
 
 export interface Column<T> {
   key: string;
-  /** The words at its head. */
+  /** The column heading. */
   title: string;
   render: (row: T) => ReactNode;
-  /** Figures: at the right. */
+  /** Aligns the column to the right, for numbers. */
   number?: boolean;
-  /** What the row is about. */
+  /** Marks the column that identifies the row. */
   main?: boolean;
-  /** The head is only spoken, as for ticks and buttons. */
+  /** Shows the heading only to screen readers, as for a column of checkboxes or buttons. */
   silent?: boolean;
-  /** What a file has of it, each a column: whole numbers, and times in seconds. */
+  /** The columns that this one becomes in an exported file, with unabbreviated numbers and durations in seconds. */
   saved?: readonly (readonly [title: string, value: (row: T) => Cell])[];
 }
 
@@ -27,15 +27,15 @@ export interface TableProps<T> {
   rows: readonly T[];
   keyOf: (row: T) => string;
   chosen?: (row: T) => boolean;
-  /** The last rows are in sight: there may be more to fetch. */
+  /** Called when the last rows come into view, so that more can be fetched. */
   end?: () => void;
-  /** What it is called as a file; without it, it cannot be saved. */
+  /** The file name for exports. Without it, the table cannot be exported. */
   file?: string;
   /** The rows of the file, if `rows` are only some of them. Rejects with `Failed`. */
   all?: () => readonly T[] | Promise<readonly T[]>;
 }
 
-/** From how many rows on only those in sight are in the document. */
+/** The row count beyond which a table is virtualised. */
 const long = 120;
 
 export function Row<T>({

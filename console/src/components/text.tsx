@@ -1,4 +1,4 @@
-// Small texts with a meaning: states, times, commands.
+// Small text components for statuses, times and commands.
 import { type ReactNode, useEffect, useState } from "react";
 import { clockTime, exact, toDate, when } from "../format/times";
 import { Button } from "./button";
@@ -7,7 +7,7 @@ import style from "./text.module.css";
 
 export type Tone = "good" | "warn" | "bad" | "held" | "accent" | "quiet";
 
-/** A state: always a sign and a word, never a colour alone. */
+/** A status badge. It always has text, so that colour is never the only cue. */
 export function Tag({ tone, icon, children }: { tone: Tone; icon?: IconName; children: ReactNode }) {
   return (
     <span className={`${style.tag} ${tone === "quiet" ? "" : style[tone]}`}>
@@ -19,10 +19,10 @@ export function Tag({ tone, icon, children }: { tone: Tone; icon?: IconName; chi
 
 export const Quiet = ({ children }: { children: ReactNode }) => <span className={style.quiet}>{children}</span>;
 
-/** Text for those who hear the page. */
+/** Text for screen readers only. */
 export const Spoken = ({ children }: { children: ReactNode }) => <span className={style.hidden}>{children}</span>;
 
-/** A point in time; the exact instant is under the pointer. */
+/** A time, with the exact instant in its tooltip. */
 export function Time({ at, as = "when" }: { at: bigint; as?: "when" | "clock" }) {
   return (
     <time dateTime={toDate(at).toISOString()} title={exact(at)}>
@@ -31,7 +31,7 @@ export function Time({ at, as = "when" }: { at: bigint; as?: "when" | "clock" })
   );
 }
 
-/** A line for the terminal, to copy. Where there is no clipboard (plain http from another machine) a click selects it. */
+/** A shell command to copy. Without the Clipboard API, as on plain HTTP from another machine, a click selects it. */
 export function Command({ children, what = "the command" }: { children: string; what?: string }) {
   const [copied, setCopied] = useState(false);
   useEffect(() => {
@@ -60,7 +60,7 @@ export function Command({ children, what = "the command" }: { children: string; 
   );
 }
 
-/** Grey lines where something will be, after 200 ms. */
+/** A loading skeleton, which appears after 200 ms. */
 export function Waiting({ lines = 4, what = "Loading" }: { lines?: number; what?: string }) {
   return (
     <div className={style.waiting} role="status" aria-label={what}>

@@ -1,15 +1,15 @@
-// Who does something by hand, and why. The name is asked for once.
+// The name and reason fields of a manual operation. The name is asked for once and then remembered.
 import { type ReactNode, useState } from "react";
 import { myName, setMyName } from "../format/me";
 import { TextArea, TextField } from "./field";
 
 export interface Who {
-  /** What is missing, in words. */
+  /** Describes the required fields that are still blank. */
   needs: string[];
   reason: string;
-  /** The name as far as it is typed. */
+  /** The name as currently typed. */
   name: string;
-  /** The name, kept for the next time. */
+  /** Returns the name, and remembers it for next time. */
   actor: () => string;
   fields: ReactNode;
 }

@@ -11,7 +11,9 @@ function roundUp(count: number): number {
   return Math.ceil(whole / step) * step;
 }
 
-/** One in this many enters on a busy day: a tenth of an audience, or three times an even spread of dates. */
+/**
+ * On a busy day, one customer in this many enters: a tenth of an audience, or three times the daily average for dates.
+ */
 const oneIn = { audience: 10, year: 365 / 3, month: 30 / 3 };
 
 /** A `per_day` for an audience with `size` members, or for a repeating date of `size` customers. */

@@ -1,4 +1,6 @@
-/** Changes of a text, as CodeMirror takes them: places in the text before, in order, without overlap. */
+/**
+ * A text change in CodeMirror's format. Offsets refer to the original text, and changes are sorted and don't overlap.
+ */
 export interface Change {
   from: number;
   to: number;
@@ -17,7 +19,7 @@ export function apply(text: string, changes: readonly Change[]): string {
 
 type Piece = { from: number; to: number } | string;
 
-/** Several steps, each on the text that the one before left, as one set of changes of the first text. */
+/** Composes successive edits into one set of changes to the original text. */
 export class Steps {
   private pieces: Piece[];
   /** The text after the steps so far. */
@@ -29,7 +31,7 @@ export class Steps {
   }
 
   do(step: (text: string) => readonly Change[]): this {
-    // from the end, so that the places before a change stay valid
+    // Apply the changes in reverse, so that earlier offsets stay valid.
     const changes = step(this.text);
     for (const change of changes.toReversed()) {
       const before = this.split(change.from);
@@ -40,7 +42,7 @@ export class Steps {
     return this;
   }
 
-  /** The index of the piece that begins at a place of the present text. */
+  /** Returns the index of the piece that starts at offset `at` of the current text, splitting a piece if necessary. */
   private split(at: number): number {
     let start = 0;
     for (let index = 0; index < this.pieces.length; index += 1) {
@@ -84,7 +86,7 @@ export class Steps {
   }
 }
 
-/** A change without what it leaves as it is at its begin and end. */
+/** Shrinks a change by dropping the prefix and suffix that it leaves unchanged. */
 export function trimmed(text: string, { from, to, insert }: Change): Change[] {
   const old = text.slice(from, to);
   if (old === insert) return [];
@@ -93,7 +95,7 @@ export function trimmed(text: string, { from, to, insert }: Change): Change[] {
   while (head < most && old[head] === insert[head]) head += 1;
   let tail = 0;
   while (tail < most - head && old[old.length - 1 - tail] === insert[insert.length - 1 - tail]) tail += 1;
-  // do not cut a character of two units in half
+  // Don't split a surrogate pair.
   if (head > 0 && /[\uD800-\uDBFF]/.test(old[head - 1] ?? "")) head -= 1;
   if (tail > 0 && /[\uDC00-\uDFFF]/.test(old[old.length - tail] ?? "")) tail -= 1;
   return [{ from: from + head, to: to - tail, insert: insert.slice(head, insert.length - tail) }];

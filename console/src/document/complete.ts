@@ -1,4 +1,4 @@
-// What can be written at a place of the text: keys of the schema, names of stages and endpoints, signals, conditions.
+// Autocompletion for journey YAML: schema keys, stage and endpoint names, signals and conditions.
 import { namesStage } from "./edit";
 import { aboutOf, schemasAt } from "./schema";
 
@@ -11,13 +11,13 @@ export interface Known {
 
 export interface Suggestion {
   text: string;
-  /** What it means. */
+  /** A description of the suggestion. */
   about?: string;
   kind: "key" | "stage" | "endpoint" | "signal" | "word";
 }
 
 export interface Completion {
-  /** Where the word begins that a suggestion replaces. */
+  /** The start offset of the word that a suggestion replaces. */
   from: number;
   options: Suggestion[];
 }
@@ -31,16 +31,16 @@ interface Frame {
 }
 
 interface Context {
-  /** The keys that lead here, without places in lists. */
+  /** The keys that lead to the cursor, without list indexes. */
   path: string[];
-  /** A key may be written here, and these are there already. */
+  /** Whether a key can be typed at the cursor. `seen` lists the keys that its map already has. */
   key: boolean;
   seen: string[];
   word: string;
   from: number;
 }
 
-/** Where in the document the text ends. The text is usually no whole YAML while one writes, so this reads it by itself. */
+/** Derives the cursor's context from the text before it. Half-typed YAML is rarely valid, so the parser is not used. */
 export function contextOf(before: string): Context | undefined {
   const frames: Frame[] = [];
   const top = () => frames.at(-1);
@@ -118,7 +118,9 @@ export function contextOf(before: string): Context | undefined {
   };
 }
 
-/** Closes what a line ends by its indentation, and opens its lists and its map. Returns where its words begin. */
+/**
+ * Pops the frames that a line's indentation closes, and pushes those that it opens. Returns the column of its content.
+ */
 function open(frames: Frame[], line: string, indent: number): number {
   let at = indent;
   const close = () => {

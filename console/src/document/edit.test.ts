@@ -13,7 +13,7 @@ import { readTree } from "./tree";
 const examples = fileURLToPath(new URL("../../../examples", import.meta.url));
 const colour = readFileSync(join(examples, "colour/journey.yaml"), "utf8");
 
-/** The lines that are only in the text before, and only in the one after. */
+/** The lines that an edit removed and added. */
 function difference(before: string, after: string): { gone: string[]; come: string[] } {
   const [a, b] = [before.split("\n"), after.split("\n")];
   let head = 0;
@@ -224,7 +224,7 @@ describe("ways of writing", () => {
   });
 });
 
-// ---- Properties, over all journeys that the repository has ----
+// ---- Property tests over all journeys in the repository ----
 
 const RUNS = Number(process.env.RUNS ?? 4);
 
@@ -288,7 +288,7 @@ const VALUES: Value[] = [
   [{ stage: "s", transitions: [{ to: "t", when: 'a == "b"' }] }],
 ];
 
-/** The same on plain values: what the text has to say afterwards. */
+/** The reference model: applies an edit to plain values, giving what the edited text must parse to. */
 function model(
   root: Value,
   path: Path,
@@ -368,7 +368,7 @@ describe.each(journeys())("%s", (_, text) => {
           const after = apply(now, changes);
           const context = `${["set", "fresh", "add", "move", "remove"][kind]} ${path.join(".")} ${JSON.stringify(value)}\n${now}\n=>\n${after}`;
           expect(valueOf(tree(after).root), context).toEqual(wanted);
-          // everything outside of the branch in which something changed
+          // Text outside the edited map or list must not change.
           const [first, end] = [
             parent.items[0]?.head ?? parent.from,
             Math.max(parent.to, parent.items[parent.items.length - 1]?.tail ?? 0),
@@ -380,7 +380,7 @@ describe.each(journeys())("%s", (_, text) => {
           const others = now
             .split("\n")
             .filter((line) => line.trim() !== "" && !spanOfItem(now, parent, last).includes(line));
-          // a first key that goes leaves its dash to the next one
+          // Removing the first key of a list item moves the dash to the next key.
           const left = new Set(
             after.split("\n").flatMap((line) => [line, line.replace(/^[ -]+/, (dashes) => " ".repeat(dashes.length))]),
           );
@@ -409,13 +409,13 @@ describe.each(journeys())("%s", (_, text) => {
   });
 });
 
-/** The lines of an item, with those that it shares. */
+/** The full lines that an item occupies, including those shared with other items. */
 function spanOfItem(text: string, parent: Branch, key: string | number | undefined): string[] {
   const item = parent.items.find((i, index) => (i.key ?? index) === key);
   if (!item) return [];
   const from = text.lastIndexOf("\n", item.head - 1) + 1;
   const end = text.indexOf("\n", item.tail);
-  // a list that becomes empty is written beside its key, in the line above
+  // An emptied list is written as `[]` after its key, which changes the line above too.
   const start = parent.items.length === 1 ? text.lastIndexOf("\n", Math.max(0, from - 2)) + 1 : from;
   return text.slice(start, end < 0 ? undefined : end).split("\n");
 }

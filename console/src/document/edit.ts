@@ -1,6 +1,6 @@
 /**
- * The six operations on the text of a journey. Each is a pure function of the text and returns the smallest changes of it:
- * all that it does not concern stays as it was written. A text that cannot be read, or a path that leads nowhere, changes nothing.
+ * The six editing operations on a journey's text. Each is a pure function that returns minimal changes, so the rest of
+ * the text keeps its formatting. Unparsable text or an invalid path yields no changes.
  */
 import { Steps, trimmed } from "./changes";
 import type { Change } from "./changes";
@@ -40,7 +40,7 @@ function styleOf(tree: Tree): Style {
 const isBranch = (value: Value): value is Value[] | { [key: string]: Value } =>
   value !== null && typeof value === "object";
 
-/** Gives a key, or an item of a list, a value. Maps on the way that are not there yet are made. */
+/** Sets the value of a key or list item, and creates any missing parent maps. */
 export function set(text: string, path: Path, value: Value): Change[] {
   return edit(text, (tree, style) => {
     const found = find(tree.root, path);
@@ -79,7 +79,7 @@ function replace(tree: Tree, item: Item, parent: Branch, value: Value, style: St
     ];
   const insert = print(value, item.column, style, item.key === undefined ? "item" : "key");
   if (!lines) {
-    // a text beside its key, with what may be noted behind it
+    // The old value is on its key's line. Keep any trailing comment.
     const from = old.kind === "leaf" && old.raw === "" ? item.after : old.from;
     const moved = insert.startsWith(" ") ? (from === item.after ? insert : insert.slice(1)) : insert;
     if (insert.startsWith(" ")) return [{ from, to: old.to, insert: moved }];
@@ -89,7 +89,7 @@ function replace(tree: Tree, item: Item, parent: Branch, value: Value, style: St
       { from: end, to: end, insert },
     ];
   }
-  // the lines below go, a note beside the key stays
+  // Replace the lines below the key, but keep a comment on the key's own line.
   const end = lineEnd(tree.text, item.after);
   if (item.key === undefined || end >= old.from) return [{ from: item.after, to: item.tail, insert }];
   return insert.startsWith(" ")
@@ -102,7 +102,7 @@ function replace(tree: Tree, item: Item, parent: Branch, value: Value, style: St
 
 const size = (value: Value) => (Array.isArray(value) ? value.length : isBranch(value) ? Object.keys(value).length : 0);
 
-/** A map changes key by key, a list item by item, so that what is equal stays as it is written. */
+/** Updates a map key by key, or a list item by item, so that unchanged parts keep their formatting. */
 function merge(text: string, path: Path, value: Value): Change[] {
   const steps = new Steps(text);
   const now = () => {
@@ -155,7 +155,7 @@ export function same(a: Value | undefined, b: Value | undefined): boolean {
   return keys.length === Object.keys(y).length && keys.every((k) => Object.hasOwn(y, k) && same(x[k], y[k]));
 }
 
-/** The order in which people write the keys; a new one is put at its place among them. */
+/** The conventional order of keys, which decides where a new key is inserted. */
 const ORDER: Record<"journey" | "stage" | "transition" | "rule" | "deadline" | "repeat", readonly string[]> = {
   journey: [
     "journey",
@@ -249,7 +249,7 @@ function insertKey(tree: Tree, parent: Branch, path: Path, key: string, value: V
 
 const at = (place: number, insert: string): Change[] => [{ from: place, to: place, insert }];
 
-/** Puts an item between others, as they are written. */
+/** Inserts an item, formatted like its siblings. */
 function insert(tree: Tree, parent: Branch, index: number, write: (column: number) => string, style: Style): Change[] {
   const { text, eol } = tree;
   const before = parent.items[index - 1];
@@ -268,7 +268,7 @@ function insert(tree: Tree, parent: Branch, index: number, write: (column: numbe
     if (next) return at(next.head, write(0) + apart);
     return at(neighbour.to, apart + write(0));
   }
-  // as many empty lines as the neighbours have between them
+  // Match the number of blank lines between the neighbouring items.
   const two =
     before && parent.items[index - 2]
       ? [parent.items[index - 2], before]
@@ -280,7 +280,7 @@ function insert(tree: Tree, parent: Branch, index: number, write: (column: numbe
   return before ? at(before.tail, apart + write(column)) : at(next?.head ?? parent.from, write(column) + apart);
 }
 
-/** Takes a key out of its map. */
+/** Removes a key from its map. */
 export const unset = (text: string, path: Path): Change[] =>
   typeof path[path.length - 1] === "string" ? remove(text, path) : NONE;
 
@@ -365,14 +365,14 @@ export function remove(text: string, path: Path): Change[] {
     if (next && text.slice(item.tail, next.head).trim() === "") return [{ from: item.head, to: next.head, insert: "" }];
     if (before && text.slice(before.tail, item.head).trim() === "")
       return [{ from: before.tail, to: item.tail, insert: "" }];
-    // between comments that belong to neither
+    // Standalone comments separate the item from its neighbours, so remove only the item's own text.
     if (!item.ownLine) return [{ from: item.head, to: item.tail, insert: "" }];
     const end = text.indexOf("\n", item.tail);
     return [{ from: lineStart(text, item.head), to: end < 0 ? text.length : end + 1, insert: "" }];
   });
 }
 
-/** Gives an item of a list another place in it: afterwards it is at `index`. What is between the items stays where it is. */
+/** Moves a list item so that it ends up at `index`. The text between items stays in place. */
 export function move(text: string, path: Path, index: number): Change[] {
   return edit(text, (tree) => {
     const found = find(tree.root, path);
@@ -383,7 +383,7 @@ export function move(text: string, path: Path, index: number): Change[] {
     const slots = parent.items.map((i) => ({ from: i.head, to: parent.flow ? i.to : i.tail }));
     const changes = turn(text, slots, from, to);
     if (!parent.flow) return changes;
-    // behind the comma of an item its own comment may be
+    // In a flow list, an item's trailing comment follows the comma, so it has to be moved separately.
     const notes = parent.items.map((i) => {
       const comma = /^\s*,/.exec(text.slice(i.to))?.[0].length ?? 0;
       const note = /^[ \t]*#[^\r\n]*/.exec(text.slice(i.to + comma))?.[0].length ?? 0;
@@ -427,7 +427,7 @@ function exchanged(text: string, slots: Slot[], from: number, to: number): Chang
   });
 }
 
-/** Gives a stage another name, everywhere: in ways, deadlines, the goal, and in conditions that compare `execution.stage`. */
+/** Renames a stage and its references in transitions, deadlines, the goal and conditions on `execution.stage`. */
 export function rename(text: string, from: string, to: string): Change[] {
   return edit(text, (tree, style) => {
     const changes: Change[] = [];

@@ -40,7 +40,7 @@ export function typeOfSample(
   return DATE.test(example) ? "date" : "text";
 }
 
-/** Applies an edit to a row whose field then has this type. `offered` are the operators that the row can use. */
+/** Applies an edit to a row. `type` is the field's type after the edit, and `offered` lists the available operators. */
 export function editRow(row: Row, parts: Partial<Row>, type: FieldType | undefined, offered: readonly Operator[]): Row {
   const next: Row = { ...row, ...parts, source: undefined };
   if (next.field !== row.field && !fits(next.operator, type))
@@ -48,7 +48,8 @@ export function editRow(row: Row, parts: Partial<Row>, type: FieldType | undefin
   const [before, after] = [operandOf(row.operator), operandOf(next.operator)];
   const isTime = [before, after].some((operand) => operand === "day" || operand === "duration");
   if ((isTime && before !== after) || (after === "number" && !isNumber(next.value))) next.value = "";
-  // As a number, the postcode 1067 would equal 01067. But a row that already compares digits as a number may be about amounts.
+  // Digit strings are compared as text, or the postcode 1067 would equal 01067. A row that already has such a value
+  // keeps its setting, because it may be comparing amounts.
   const isDecided = type === "digits" && next.field === row.field && isAmbiguous(row);
   if (type && !isDecided) next.asText = !["number", "numbers", "boolean"].includes(type);
   return next;

@@ -1,5 +1,5 @@
-// All of it, with the reader of texts. Pages that only show a journey take `journeyFrom` and its like from `model`, so that
-// they do not load that reader.
+// The full document API, including the YAML parser. Pages that only display a journey import from `model` instead, so
+// that they don't load the parser.
 export { apply, Steps } from "./changes";
 export type { Change } from "./changes";
 

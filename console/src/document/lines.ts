@@ -1,8 +1,8 @@
-// What differs between two texts, line by line.
+// A line-by-line diff.
 export interface Line {
   sign: " " | "+" | "-";
   text: string;
-  /** Its number in the newer text, or in the older one if it is gone. */
+  /** The line number in the new text, or in the old text for a removed line. */
   number: number;
 }
 
@@ -28,7 +28,7 @@ function middle(a: string[], b: string[], offset: number): Line[] {
   const gone = (i: number): Line => ({ sign: "-", text: a[i] ?? "", number: offset + i + 1 });
   const come = (i: number): Line => ({ sign: "+", text: b[i] ?? "", number: offset + i + 1 });
   if (a.length * b.length > MOST) return [...a.map((_, i) => gone(i)), ...b.map((_, i) => come(i))];
-  // the longest common lines
+  // Find the longest common subsequence of lines.
   const width = b.length + 1;
   const length = new Uint32Array((a.length + 1) * width);
   for (let i = a.length - 1; i >= 0; i -= 1) {

@@ -24,7 +24,7 @@ test.each<[Partial<Measure>, string]>([
   expect(printMeasure(measure(parts))).toBe(source);
   expect(parseMeasure(source)).toEqual(measure(parts));
   expect(isUnfinished(source)).toBe(false);
-  // Among other rows, it stays one part.
+  // Combined with another condition, the measure is still parsed as a single item.
   expect(parseCondition(`customer.a && ${source}`).items[1]).toEqual({ kind: "expression", source });
 });
 

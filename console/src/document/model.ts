@@ -22,11 +22,11 @@ export { titleOf };
 export type Trigger = "signal" | "time" | "condition" | "hand" | "split";
 
 export interface Way {
-  /** Where its text is, with the comments that belong to it. */
+  /** The transition's source range, including its comments. */
   span: Span;
-  /** Where it is written: `["stages", 0, "transitions", 1]`, or a deadline that moves. */
+  /** The path of the transition, such as `["stages", 0, "transitions", 1]`, or of a deadline with `move`. */
   path: Path;
-  /** Its place in the text, from 1; deadlines are counted after the transitions. */
+  /** The position within the stage, from 1. Deadlines are numbered after the transitions. */
   number: number;
   trigger: Trigger;
   /** Blank if it has not been chosen yet, or if the transition stays. */
@@ -35,16 +35,16 @@ export interface Way {
   stays?: true;
   /** It is taken if none of the stage's conditions is met, and no result or date is pending. */
   otherwise?: true;
-  /** What opens it, in words: *docs.file.uploaded or desk.ticket.closed*. */
+  /** Describes the trigger: *docs.file.uploaded or desk.ticket.closed*. */
   text: string;
-  /** The same in plain English, for cards: *After 3 days, if country is NL*. */
+  /** The trigger in plain English, for cards: *After 3 days, if country is NL*. */
   label: string;
   /** `text` and `label` without the conditions of a transition. */
   bare?: { text: string; label: string };
   /** It waits for each of its signals, as `all` and `sequence` do. */
   each?: true;
   deadline: boolean;
-  /** The ID of the group, if it is one. */
+  /** The group's ID, if this is a branch of a split. */
   group?: string;
   /** The signal types that it names. */
   signals: string[];
@@ -73,14 +73,14 @@ export interface Stage {
   application?: string;
   /** The outcome, if executions end here. */
   end?: string;
-  /** The ID of the experiment, if this is a split stage. Its groups are among the ways. */
+  /** The ID of the experiment, if this is a split stage. Its groups are listed in `ways`. */
   split?: string;
   actions: Action[];
-  /** In the order of the text. */
+  /** The outgoing transitions, in source order. */
   ways: Way[];
 }
 
-/** What starts an execution, or ends it from any stage. */
+/** An entry trigger, or a rule that ends an execution from any stage. */
 export interface Rule {
   span: Span;
   path: Path;
@@ -110,12 +110,12 @@ export interface Journey {
   stages: Stage[];
 }
 
-/** A journey that the server has read: its values as JSON. Nothing in it has a place. */
+/** Builds a journey from the JSON that the server has parsed. The result has no source positions. */
 export function journeyFrom(json: string): Journey | undefined {
   return json === "" ? undefined : journeyOf(nodeOf(JSON.parse(json) as Value));
 }
 
-/** What a map of keys says of a journey. What is missing or has no sense is left out: `Journeys.Validate` says what is wrong. */
+/** Builds a journey from a syntax tree. Missing or invalid parts are skipped; `Journeys.Validate` reports them. */
 export function journeyOf(root: Node): Journey {
   const name = word(child(root, "journey")) ?? "";
   const goal = child(root, "goal");
@@ -330,7 +330,7 @@ export function startsOf({ entry, stages }: Journey): string[] {
   return [...new Set(named.flatMap((stage) => stage ?? stages[0]?.name ?? []))];
 }
 
-/** The stage, and the way if there is one, that is written at a place of the text. */
+/** The stage, and the transition if any, at an offset in the text. */
 export function at(journey: Journey, offset: number): { stage: Stage; way?: Way } | undefined {
   const inside = ({ span }: { span: Span }) => span.from <= offset && offset <= span.to;
   const stage = journey.stages.find(inside);
@@ -339,7 +339,10 @@ export function at(journey: Journey, offset: number): { stage: Stage; way?: Way 
   return way ? { stage, way } : { stage };
 }
 
-/** `stages[0].transitions[1].when`, as problems name it, or `stage/applied/transition/1`, as events do. */
+/**
+ * Parses a location from a validation problem (`stages[0].transitions[1].when`) or an event
+ * (`stage/applied/transition/1`).
+ */
 export function pathOf(place: string, journey?: Journey): Path {
   const { stage: name, part, index } = parsePlace(place);
   if (name !== undefined) {
@@ -351,7 +354,7 @@ export function pathOf(place: string, journey?: Journey): Path {
   return [...place.matchAll(/([^.[\]]+)|\[(\d+)\]/g)].map((m) => (m[2] === undefined ? (m[1] ?? "") : Number(m[2])));
 }
 
-/** Whether a path is the other one, or leads to something within it. */
+/** Whether `path` equals `outer` or is nested inside it. */
 export const within = (path: Path, outer: Path): boolean =>
   outer.length <= path.length && outer.every((step, i) => step === path[i]);
 
@@ -372,7 +375,7 @@ function listOrOne(holder: Item | undefined, path: Path): { item: Item; path: Pa
   return (holder.value as Branch).items.map((item, index) => ({ item, path: [...path, index] }));
 }
 
-/** A text; a plain word such as `no` or `1.10` counts as it is written. */
+/** A scalar as a string. Unquoted values such as `no` or `1.10` keep their spelling. */
 function word(node: Node | undefined): string | undefined {
   if (node?.kind !== "leaf" || node.value === null) return undefined;
   return typeof node.value === "string" ? node.value : node.raw;
@@ -383,7 +386,7 @@ function words(node: Node | undefined): string[] {
   return one === undefined ? list(node).flatMap(({ item }) => word(item.value) ?? []) : [one];
 }
 
-/** A wait: `3d`, or a map in words. */
+/** Describes a wait, which is either a duration such as `3d` or a map. */
 function wait(node: Node | undefined): string | undefined {
   const exact = word(node);
   if (exact !== undefined || node?.kind !== "map") return exact;

@@ -1,11 +1,11 @@
-/** What a text says, item by item, each with its place. Knows neither YAML, which `tree` reads, nor journeys. */
+/** A syntax tree with source positions. It is independent of YAML, which `tree` parses, and of the journey language. */
 
-/** What a text can say: the values of JSON. */
+/** A JSON value. */
 export type Value = null | boolean | number | string | Value[] | { [key: string]: Value };
 /** Where a value is: `['stages', 0, 'transitions', 1, 'to']`. */
 export type Path = readonly (string | number)[];
 
-/** A place in the text, `to` excluded. */
+/** A range of offsets in the text. `to` is exclusive. */
 export interface Span {
   from: number;
   to: number;
@@ -29,16 +29,16 @@ export interface Item extends Span {
   /** The key; for a list, undefined. */
   key?: string;
   keySpan?: Span;
-  /** Where the value begins when there is none yet: after the colon, or after the dash. */
+  /** The offset just after the colon or dash, where a missing value would be inserted. */
   after: number;
   value: Node;
-  /** The item with the comment right above it. */
+  /** The start offset, including any comment directly above the item. */
   head: number;
-  /** The item with the comment beside it, and with comments below that are indented more than it. */
+  /** The end offset, including a trailing comment and any more deeply indented comments below. */
   tail: number;
   /** The column at which it begins, from 0. */
   column: number;
-  /** Only white space is before it in its line. */
+  /** Whether only whitespace precedes the item on its line. */
   ownLine: boolean;
 }
 
@@ -62,7 +62,7 @@ export function find(root: Node, path: Path): { item: Item; parent: Branch; inde
 export const nodeAt = (root: Node, path: Path): Node | undefined =>
   path.length === 0 ? root : find(root, path)?.item.value;
 
-/** What a node says, without its places. */
+/** Converts a node to a plain value. */
 export function valueOf(here: Node | undefined): Value {
   if (!here) return null;
   if (here.kind === "leaf") return here.value;
@@ -72,7 +72,7 @@ export function valueOf(here: Node | undefined): Value {
 
 const NOWHERE = { from: 0, to: 0 };
 
-/** A value that was written elsewhere: its items have no place. */
+/** Converts a plain value to a node without source positions. */
 export function nodeOf(value: Value): Node {
   if (value === null || typeof value !== "object")
     return { kind: "leaf", value, raw: value === null ? "" : String(value), ...NOWHERE };

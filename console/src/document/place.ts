@@ -25,5 +25,5 @@ export function parsePlace(text: string): JourneyPlace {
 
 export const printPlace = (stage: string, part: string, index: number) => `stage/${stage}/${part}/${index}`;
 
-/** Whether a fact is the server's note about a trigger or reminder. */
+/** Whether a fact is one in which the server tracks the progress of a trigger or reminder. */
 export const isProgressNote = (path: string) => path.startsWith("vars.stage/");

@@ -1,18 +1,18 @@
-/** Values as YAML or JSON, as a person would write them beside what is there already. */
+/** Prints values as YAML or JSON in the style of the surrounding document. */
 import { parseDocument } from "yaml";
 import type { Value } from "./nodes";
 
 export interface Style {
   json: boolean;
   eol: string;
-  /** How much further than its key a map begins, and a list. */
+  /** The indentation of a nested map, and of a nested list, relative to its key. */
   mapStep: number;
   listStep: number;
 }
 
 export const WIDTH = 100;
 
-/** A text, quoted only where YAML would misread it. */
+/** Prints a string, quoted only if YAML would otherwise misread it. */
 export function text(value: string, flow: boolean, json: boolean): string {
   if (json) return JSON.stringify(value);
   if (plain(value, flow)) return value;
@@ -25,7 +25,10 @@ export function text(value: string, flow: boolean, json: boolean): string {
       );
 }
 
-/** Asks YAML itself, and allows only first letters that every reader of YAML takes for a text. */
+/**
+ * Whether a string needs no quotes: it must parse back unchanged, and start with a character that is safe in any
+ * parser.
+ */
 function plain(value: string, flow: boolean): boolean {
   if (!/^(?:[\p{L}\p{N}_/(.$+<=^;\\]|-[^\s-])/u.test(value) || /[\p{Cc}\p{Cs}\u2028\u2029\ufeff]|\s$/u.test(value))
     return false;
@@ -39,7 +42,7 @@ function scalar(value: null | boolean | number | string, flow: boolean, style: S
   return typeof value === "string" ? text(value, flow, style.json) : value === null ? "null" : String(value);
 }
 
-/** In brackets, on one line. */
+/** Prints a value in flow style: in brackets, on one line. */
 export function flow(value: Value, style: Style): string {
   if (Array.isArray(value)) return `[${value.map((v) => flow(v, style)).join(", ")}]`;
   if (value === null || typeof value !== "object") return scalar(value, true, style);
@@ -52,7 +55,7 @@ const branch = (value: Value): value is Value[] | { [key: string]: Value } =>
   value !== null && typeof value === "object";
 const inside = (value: Value): Value[] => (Array.isArray(value) ? value : branch(value) ? Object.values(value) : []);
 
-/** Fits on a line, and nests no more than people like to read there. */
+/** Whether a value is short and shallow enough to print on one line. */
 export function brief(value: Value, column: number, style: Style): boolean {
   const deep = inside(value).some((v) => inside(v).some((w) => branch(w) && inside(w).length > 0));
   const listOfMaps = Array.isArray(value) && value.some((v) => branch(v) && !Array.isArray(v));
@@ -74,7 +77,7 @@ export function value(what: Value, column: number, style: Style, of: "key" | "it
   return start + items(what, inner, style).join(style.eol + " ".repeat(inner));
 }
 
-/** The items of a list, or the keys of a map, each as it is written at a column. */
+/** Prints each list item or map entry, indented for `column`. */
 export function items(what: Value[] | { [key: string]: Value }, column: number, style: Style): string[] {
   if (Array.isArray(what)) return what.map((v) => `-${value(v, column, style, "item")}`);
   return Object.entries(what).map(([key, v]) => pair(key, v, column, style));
@@ -84,7 +87,7 @@ export function pair(key: string, what: Value, column: number, style: Style): st
   return `${text(key, false, style.json)}:${value(what, column, style, "key")}`;
 }
 
-/** Several lines as lines, where YAML can do so without further signs. */
+/** Prints a multiline string as a `|` block. Undefined if it would need escapes or further block indicators. */
 function literal(value: string, column: number, style: Style): string | undefined {
   if (
     style.json ||

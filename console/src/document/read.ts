@@ -1,4 +1,4 @@
-/** The text of a journey, read: what it says, and where. */
+/** Parses a journey's text into a model with source positions. */
 import { type Journey, journeyOf } from "./model";
 import { find, valueOf } from "./nodes";
 import type { Path, Span, Value } from "./nodes";
@@ -9,7 +9,7 @@ export type Reading = { journey: Journey; value: Value } | { unreadable: Unreada
 
 const readings = new WeakMap<object, Reading>();
 
-/** Reads a text, or says where it cannot be read. */
+/** Parses a journey, or returns the position of the syntax error. */
 export function read(text: string): Reading {
   const result = readTree(text);
   if ("unreadable" in result) return result;

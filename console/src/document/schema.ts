@@ -15,7 +15,7 @@ export interface Schema {
 
 const root = schema as unknown as Schema & { $defs: Record<string, Schema> };
 
-/** What a schema allows: references and alternatives resolved, lists as their items. */
+/** Flattens a schema into its alternatives, resolving references and replacing arrays with their item schemas. */
 function forms(of: Schema): Schema[] {
   if (of.$ref) {
     const target = root.$defs[of.$ref.replace("#/$defs/", "")];

@@ -1,4 +1,4 @@
-/** The text of a journey as a tree in which every item knows its place in the text. Knows no journey: what the keys mean is `model`'s. */
+/** Parses YAML into a tree with source positions. `model` interprets the tree as a journey. */
 import { isMap, isPair, isScalar, isSeq, parseDocument } from "yaml";
 import type { Node as YamlNode, Pair, YAMLMap, YAMLSeq } from "yaml";
 import { valueOf } from "./nodes";
@@ -7,9 +7,9 @@ import type { Branch, Item, Leaf, Node, Span, Value } from "./nodes";
 export interface Tree {
   text: string;
   root: Node;
-  /** Keys and texts are quoted as JSON wants it. */
+  /** The document is JSON, so keys and strings must be quoted. */
   json: boolean;
-  /** How a line ends. */
+  /** The document's line ending. */
   eol: string;
 }
 
@@ -22,11 +22,11 @@ const MOST = 1024 * 1024;
 
 export type TreeOrNot = { tree: Tree } | { unreadable: Unreadable };
 
-/** Several views ask for the same text one after the other. */
+/** Caches recent results, because several views parse the same text in turn. */
 const known = new Map<string, TreeOrNot>();
 const KNOWN = 8;
 
-/** Reads a text, or says where it cannot be read. */
+/** Parses YAML, or returns the position of the syntax error. */
 export function readTree(text: string): TreeOrNot {
   const found = known.get(text) ?? parse(text);
   known.delete(text);
@@ -91,7 +91,7 @@ function node(text: string, source: YamlNode, after: number, depth: number): Nod
   throw new Refused("Anchors and aliases are not supported in journeys; write the value out.", from);
 }
 
-/** A block text (`|`, `>`) counts up to its last line; its end is not the next line's start. */
+/** The end offset of a scalar. A block scalar (`|`, `>`) ends on its last line, not at the start of the next. */
 function scalarEnd(text: string, from: number, to: number, type: string): number {
   if (!type.startsWith("BLOCK")) return to;
   const keeps = /^[|>][0-9]?\+/.test(text.slice(from, from + 3));
@@ -116,7 +116,7 @@ function branch(text: string, source: YAMLMap | YAMLSeq, depth: number): Branch 
     );
   });
   const last = items[items.length - 1];
-  // a comment above the first key of the whole text is about the text
+  // A comment above the document's first key belongs to the document, not to that key.
   const first = items[0];
   if (first && depth === 0) first.head = first.from;
   return {
@@ -173,7 +173,7 @@ function element(
   return around(text, { after, value, from: dash ?? value.from, to: Math.max(value.to, after) }, flow, before);
 }
 
-/** Finds what belongs to an item besides its own text: the comment right above, the one beside, and those within. */
+/** Extends an item's range over its comments: directly above it, at the end of its line, and indented below it. */
 function around(
   text: string,
   item: Omit<Item, "head" | "tail" | "column" | "ownLine">,
@@ -222,7 +222,7 @@ function nextLine(text: string, at: number): number {
   return end < 0 ? text.length : end + 1;
 }
 
-/** What a text says; undefined while it cannot be read. */
+/** Parses text into a plain value. Undefined if it has a syntax error. */
 export function plain(text: string): Value | undefined {
   const found = readTree(text);
   return "tree" in found ? valueOf(found.tree.root) : undefined;

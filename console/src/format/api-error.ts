@@ -1,26 +1,26 @@
-// What went wrong, in words that say what to do. Made from errors of the server in api/core/errors.ts.
+// An error as it is shown to the user. api/core/errors.ts builds these from server errors.
 export interface ApiError {
   /** What failed, in one sentence. */
   title: string;
-  /** What that means, and what to do. */
+  /** The consequences, and what the user can do. */
   advice: string;
-  /** The server's own words, where they add something. */
+  /** The server's message, if it adds information. */
   detail?: string;
-  /** Fields that are wrong. */
+  /** Validation errors by request field. */
   fields: { field: string; description: string }[];
-  /** The server's word for programs. */
+  /** The server's machine-readable reason. */
   cause: string;
-  /** It may have been done: asking again with the same id is safe. */
+  /** The write may have been applied. Retrying with the same request ID is safe. */
   unknown: boolean;
-  /** Nothing was done, and it may work in a moment. */
+  /** The error is transient: nothing was changed, and a retry may succeed. */
   passing: boolean;
-  /** It is not there. */
+  /** The requested object does not exist. */
   missing: boolean;
-  /** Milliseconds after which it may be tried again. */
+  /** How long to wait before retrying, in milliseconds. */
   retryAfter?: number;
 }
 
-/** A change that was not made, or of which nobody knows whether it was. */
+/** Thrown when an operation failed or its outcome is unknown. */
 export class Failed extends Error {
   constructor(readonly apiError: ApiError) {
     super(apiError.title);

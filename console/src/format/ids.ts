@@ -1,4 +1,4 @@
-/** An id for something that is to be done once. Works on plain http too, where there is no randomUUID. */
+/** A random idempotency ID. It avoids `crypto.randomUUID`, which is unavailable on plain HTTP. */
 export function newId(): string {
   const bytes = crypto.getRandomValues(new Uint8Array(16));
   return `web-${Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("")}`;

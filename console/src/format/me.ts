@@ -21,6 +21,6 @@ export function setMyName(name: string) {
   try {
     localStorage.setItem(key, name.trim());
   } catch {
-    // storage is switched off: it is asked for again
+    // Storage is turned off, so the user will be asked for their name again.
   }
 }

@@ -49,18 +49,18 @@ export function setNumberLocale(locale: string | undefined, format?: string) {
 /** Two or three digits and a suffix: 120K. */
 export const compact = (value: number | bigint) => formats.tiny(value);
 
-/** Exact up to 9,999,999, then short. */
+/** Formats a number in full up to 9,999,999, and abbreviates larger ones. */
 export function number(value: number | bigint): string {
   return value <= 9_999_999 ? formats.whole(value) : formats.short(value);
 }
 
-/** With one digit after the point, where there is something. */
+/** Formats a number with at most one decimal place. */
 export const decimal = (value: number) => formats.fine(value);
 
 /** In full, with exactly these decimals, and with the symbol of a currency if one is given. */
 export const fixed = (value: number, decimals: number, currency = "") => formats.fixed(decimals, currency)(value);
 
-/** `part` of `all`, as 41%. Only none is 0% and only all is 100%. */
+/** Formats `part` of `all` as a percentage. It never rounds to 0% or 100%. */
 export function percent(part: number | bigint, all: number | bigint): string {
   if (Number(all) === 0) return "–";
   const share = Number(part) / Number(all);

@@ -1,3 +1,3 @@
-/** A text as one argument of a command for the terminal. */
+/** Quotes a string as one shell argument. */
 export const quoted = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

@@ -1,5 +1,5 @@
-// Spans of time as they are in addresses: "7d", "week", "2026-12-01..2026-12-24" (with its last day), or a range of exact
-// times. A relative one stays relative.
+// Time ranges as they appear in URLs: "7d", "week", "2026-12-01..2026-12-24" (inclusive), or two exact times. Relative
+// ranges are resolved each time they are read.
 import { dayKey, micros, parseDay, startOfDay } from "./times";
 
 const sizes: Record<string, number> = { h: 3_600_000, d: 86_400_000, w: 7 * 86_400_000 };
@@ -24,7 +24,10 @@ function start(word: string, now: Date): Date | undefined {
 const edge = (text: string, later: number) =>
   /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number(parseDay(text, later));
 
-/** `ahead`: a length counts from now on, as for what is due; else it ends now. */
+/**
+ * Parses a range. A length such as "7d" ends now; with `ahead`, for due dates, it covers all time up to 7 days from
+ * now.
+ */
 export function readSpan(text: string, now = new Date(), ahead = false): Range | undefined {
   const length = /^(\d{1,5})([hdw])$/.exec(text);
   if (length) {

@@ -1,6 +1,6 @@
-// Stages and states, as people read them.
+// Display names for stages, journeys and broadcasts.
 
-/** `documents_submitted` as people would write it. */
+/** Turns `documents_submitted` into "Documents submitted". */
 export function titleOf(name: string): string {
   const words = name.replaceAll("_", " ");
   return words.charAt(0).toUpperCase() + words.slice(1);
@@ -10,7 +10,9 @@ export function titleOf(name: string): string {
 export const sentence = (text: string) =>
   `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? "" : "."}`.replaceAll(/`([^`]*)`/g, "“$1”");
 
-/** A journey without a title of its own comes with its name as the title. */
+/**
+ * A journey's display title. The server returns an untitled journey's name as its title, so that counts as no title.
+ */
 export function journeyTitle({ name, title = "" }: { name: string; title?: string }): string {
   const broadcast = broadcastOf(name);
   if (broadcast !== undefined) return `Broadcast “${broadcastTitle(broadcast)}”`;

@@ -1,4 +1,4 @@
-// Times on the wire are microseconds since 1970, as bigint. Here they become words.
+// Formats and parses times. The API represents them as microseconds since 1970, in a bigint.
 export interface Clock {
   locale?: string;
   zone?: string;
@@ -134,7 +134,7 @@ export function day(at: bigint, today: bigint = now()): string {
   return (dayKey(at).slice(0, 4) === dayKey(today).slice(0, 4) ? formats.long : formats.longYear).format(toDate(at));
 }
 
-/** Relative for a day, then with the date: "3 min ago", "in 2 h", "24 Dec, 09:00". */
+/** A relative time within 24 hours, and a date beyond that: "3 min ago", "in 2 h", "24 Dec, 09:00". */
 export function when(at: bigint, from: bigint = now()): string {
   const away = Number(at - from) / 1e6;
   const distance = Math.abs(away);
@@ -167,7 +167,7 @@ const units = [
   ["s", 1],
 ] as const;
 
-/** A span in two units: "2 d 4 h". */
+/** Formats a duration in at most `parts` units: "2 d 4 h". */
 export function span(seconds: number, parts = 2): string {
   if (seconds < 1) return seconds <= 0 ? "0 s" : `${Math.max(1, Math.round(seconds * 1000))} ms`;
   const first = units.findIndex(([, size]) => seconds >= size);
@@ -183,7 +183,7 @@ export function span(seconds: number, parts = 2): string {
   return words.join(" ");
 }
 
-/** How long ago, as a span. */
+/** Formats the time elapsed since `at`. */
 export const since = (at: bigint, from: bigint = now()) => span(Math.max(0, Number(from - at) / 1e6));
 
 /** A time as a `datetime-local` input has it, in the user's time zone: 2026-12-24T09:00. */

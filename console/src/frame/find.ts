@@ -1,4 +1,4 @@
-// What a text in the search box may mean, the most likely first.
+// Computes the results of the search box, best match first.
 import type { Identifier, Route } from "../routing";
 import type { IconName } from "../components";
 import { many } from "../format/numbers";
@@ -18,7 +18,7 @@ export interface Known {
   views: readonly { name: string; to: Route }[];
   /** Names of identifiers that were seen: email, application_id. */
   identifiers: readonly string[];
-  /** Customers with an identifier that begins so. */
+  /** Customers with an identifier that starts with the search text. */
   customers: readonly { name: string; value: string; inside: number }[];
   /** Whether the server could not search all customers, for example just after a restart. */
   incomplete?: boolean;
@@ -65,7 +65,7 @@ const pages: readonly (readonly [words: string, to: Route, icon: IconName])[] = 
   ["Licences", { page: "settings", part: "licences" }, "settings"],
 ];
 
-/** "name=value", or a value alone, under each name that it may have. */
+/** The identifiers that a search may mean: an explicit "name=value", or a bare value under each plausible name. */
 export function identifiersOf(text: string, names: readonly string[]): Identifier[] {
   const named = /^([a-z][a-z0-9_.-]{0,63})\s*=\s*(\S.*)$/i.exec(text);
   if (named) return [{ name: named[1] ?? "", value: named[2] ?? "" }];
@@ -98,7 +98,7 @@ export function find(typed: string, known: Known): Found[] {
     kind: `customer by ${name}${inside === 0 ? "" : `, in ${many(inside, "journey")}`}`,
     icon: "customers",
   }));
-  // those who exist; then who may be known by another name, or by a whole one only
+  // List the customers that the prefix search found first, then exact lookups for identifiers that it did not find.
   const isNew = ({ to }: Found) =>
     to.page !== "customer" || !known.customers.some(({ value }) => value === to.customer?.value);
   const customers = [...begun, ...named.filter(isNew)];

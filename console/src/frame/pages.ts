@@ -1,4 +1,4 @@
-// Which page an address shows. Each is loaded when it is first opened.
+// Maps routes to page components, which are loaded on demand.
 import { type ComponentType, createElement, lazy, useState } from "react";
 import type { Route, WorkspaceRoute } from "../routing";
 
@@ -49,18 +49,18 @@ const load = {
 const ahead: (() => Promise<void>)[] = [];
 
 /**
- * A page that is there already is shown at once. React would wait for it all the same, and shows what it waited for no sooner than
- * 300 ms after the last such thing.
+ * Wraps a lazily loaded page. A prefetched page bypasses `React.lazy`, which would still suspend and could delay it by
+ * 300 ms.
  */
 function page<P extends Route["page"]>(loads: () => Promise<{ default: PageOf<P> }>): AnyPage {
-  // an address is only given to the page that it names
+  // The cast is safe, because a page only ever receives its own kind of route.
   const late = lazy(loads) as unknown as AnyPage;
   let ready: AnyPage | undefined;
   ahead.push(async () => {
     ready = (await loads()).default as unknown as AnyPage;
   });
   return function Page({ place }) {
-    // chosen once: another component would lose the state of the page
+    // Choose once per mount, because switching components would reset the page's state.
     const [shown] = useState(() => ready ?? late);
     return createElement(shown, { place });
   };
@@ -107,7 +107,7 @@ export const pages: Partial<Record<Route["page"], AnyPage>> & { nowhere: AnyPage
   nowhere: page<"nowhere">(load.nowhere),
 };
 
-/** Fetches the other pages while nothing else is to be done, so that the next one opens at once. */
+/** Prefetches the other pages while the browser is idle, so that they open immediately. */
 export function fetchAhead() {
   const idle = globalThis.requestIdleCallback ?? ((work: () => void) => setTimeout(work, 500));
   for (const fetch of ahead) idle(() => void fetch().catch(() => undefined));

@@ -47,7 +47,7 @@ export function Search() {
   const input = useRef<HTMLInputElement>(null);
   const id = useId();
   const can = usePermissions();
-  // The first page does not wait for the code that finds the results.
+  // The search code is loaded separately, so that it does not delay the first page.
   const find = useAnswer(["search code"], loadFind, { every: false }).data?.find;
   const known = useKnown(workspace, text, open);
   const permitted = (all: Found[]) => all.filter(({ to }) => can(needsOf(to)));
@@ -57,7 +57,7 @@ export function Search() {
   // A passive effect would run later, and miss a key that is pressed as soon as the field is visible.
   useLayoutEffect(() => {
     const focus = (event: globalThis.KeyboardEvent) => {
-      // the text editor is in a shadow root, where `target` does not look
+      // `event.target` would not reveal the code editor, which is inside a shadow root.
       const [target] = event.composedPath();
       const typing =
         target instanceof HTMLElement && target.closest("input, textarea, select, [contenteditable], dialog");
@@ -77,7 +77,7 @@ export function Search() {
     input.current?.blur();
     go({ ...one.to, workspace });
   };
-  // Someone who types fast can press Enter before that code has arrived.
+  // A fast typist can press Enter before the search code has loaded.
   const chooseOnceLoaded = async () => {
     const [first] = permitted((await loadFind()).find(text, known));
     if (first && input.current?.value === text) choose(first);
@@ -132,7 +132,7 @@ export function Search() {
       </div>
       <ul id={`${id}-list`} className={style.list} role="listbox" aria-label="Found" hidden={!shown}>
         {found.map((one, index) => (
-          // The keys are those of the text box.
+          // The search input handles the keyboard.
           // oxlint-disable-next-line jsx-a11y/click-events-have-key-events
           <li
             key={`${one.kind} ${one.words}`}

@@ -51,7 +51,7 @@ export function SaveView() {
   const [open, setOpen] = useState(false);
   const address = addressOf(place);
   const view = useViews(place.workspace).find((one) => one.address === address);
-  // The first page does not wait for the dialogs' code.
+  // The dialogs are loaded separately, so that they do not delay the first page.
   const dialogs = useAnswer(["view dialogs"], () => import("./view-dialogs"), { every: false }).data;
   if (address === undefined) return null;
   const close = () => setOpen(false);

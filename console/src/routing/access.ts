@@ -2,7 +2,7 @@
 import { createContext, useContext } from "react";
 import type { Route, SettingsPart } from "./route";
 
-/** Whether the user has a permission. Without one to ask about, the answer is yes. */
+/** Whether the user has a permission. Returns true for `undefined`, which means that none is needed. */
 export type Can = (permission: string | undefined) => boolean;
 
 export const CanContext = createContext<Can>(() => true);

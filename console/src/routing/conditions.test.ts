@@ -13,7 +13,7 @@ test("a span of days begins with its first and ends with its last", () => {
   const [days] = conditionsOf({ since: "2026-11-01", until: "2026-11-30" }, now);
   const begun = { from: new Date(2026, 10, 1).toISOString(), to: new Date(2026, 11, 1).toISOString() };
   expect(days).toEqual({ begun });
-  // the same question for an hour
+  // Relative periods are rounded to the hour, so the request stays the same within it.
   const week = conditionsOf({ since: "7d" }, now);
   expect(week).toEqual([{ begun: { from: "2026-12-16T10:00:00.000Z", to: undefined } }]);
   expect(conditionsOf({ since: "7d" }, now + 60_000)).toEqual(week);

@@ -1,7 +1,7 @@
 // Path filter conditions, as they appear in URLs and report requests. See docs/reference/path-reports.md.
 import { parseDay } from "../format/times";
 
-/** Names of activities, or one of them. */
+/** One activity name, or several. */
 type Names = string | readonly string[];
 
 interface TimeRange {
@@ -15,7 +15,7 @@ export type Place = readonly [axis: string, key: string | { not?: readonly strin
 /** The number of a funnel step, under the key that says what happened there. */
 export type Depth = Partial<Record<"reached" | "stopped" | "in_progress" | "lost", number>>;
 
-/** The conditions that the console makes itself; others come from addresses that people write. */
+/** The conditions that the console generates. A handwritten URL may contain others. */
 export interface Condition {
   has?: Names;
   lacks?: Names;
@@ -36,9 +36,9 @@ export interface Condition {
   touching?: TimeRange;
   begun?: TimeRange;
   event?: { is?: string; next?: string; at?: TimeRange };
-  /** Of the journey in which a path began. */
+  /** The journey version in which a path started. */
   version?: number;
-  /** Values of variables; `null`: it is unknown. */
+  /** Required values of variables. `null` matches an unknown value. */
   vars?: Readonly<Record<string, string | null>>;
   any?: readonly Condition[];
   not?: Condition;
@@ -93,7 +93,7 @@ function sinceOf(text: string, now: number): string | undefined {
   return days === undefined ? dayOf(text) : new Date(thisHour(now) - Number(days) * 24 * hour).toISOString();
 }
 
-/** A condition of an address; what is no JSON is given back as it is, and the server says what is wrong. */
+/** Parses a condition from a URL. Invalid JSON is returned unchanged, so that the server can report the error. */
 export function conditionOf(text: string): Condition | string {
   try {
     return JSON.parse(text) as Condition;
@@ -102,14 +102,14 @@ export function conditionOf(text: string): Condition | string {
   }
 }
 
-/** The conditions of a group; `7d` is who began in the last 7 days. */
+/** Parses the conditions of a comparison group. `7d` selects the paths that started in the last 7 days. */
 export const groupOf = (texts: readonly string[] = [], now = Date.now()): (Condition | string)[] =>
   texts.map((text) => {
     const from = /^\d{1,4}d$/.test(text) ? sinceOf(text, now) : undefined;
     return from === undefined ? conditionOf(text) : { begun: { from } };
   });
 
-/** All who are not in a group. */
+/** The condition that matches everyone outside a group. */
 export function othersOf(group: readonly Condition[]): Condition {
   const [first = {}, ...more] = group;
   return more.length === 0 ? { not: first } : { any: group.map((not) => ({ not })) };

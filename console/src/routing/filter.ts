@@ -1,4 +1,4 @@
-// The filter that all lists share. A repeated key means: any of.
+// The filter that all lists share. A repeated key matches any of its values.
 import type { Pair } from "./pairs";
 
 export const filterKeys = [
@@ -34,7 +34,7 @@ export function writeFilter(filter: Filter): Pair[] {
   return filterKeys.flatMap((key) => (filter[key] ?? []).map((value) => [key, value] as const));
 }
 
-/** The filter among some pairs, and the pairs that are none of it. */
+/** Splits URL pairs into a filter and the remaining pairs. */
 export function readFilter(pairs: readonly Pair[]): { filter: Filter; rest: Pair[] } {
   const filter: Filter = {};
   const rest: Pair[] = [];

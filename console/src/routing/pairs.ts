@@ -1,8 +1,8 @@
-// What stands behind `#`: pairs of key and value, readable, in a fixed order. Browsers do not send it.
+// Encodes key-value pairs in the URL fragment, readably and in a fixed order. Browsers don't send it to the server.
 export type Pair = readonly [key: string, value: string];
 
 function encode(text: string): string {
-  // These mean nothing special behind `#`, and addresses with them are easier to read.
+  // These characters are safe in a fragment, and URLs are easier to read if they are not escaped.
   return encodeURIComponent(text).replace(/%(40|3A|2C|2F|3E|20)/g, (code) =>
     code === "%20" ? "+" : decodeURIComponent(code),
   );
@@ -12,7 +12,7 @@ function decode(text: string): string {
   try {
     return decodeURIComponent(text.replaceAll("+", " "));
   } catch {
-    return text; // typed by hand, with a lone percent sign
+    return text; // A handwritten URL may contain a lone percent sign.
   }
 }
 

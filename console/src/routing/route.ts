@@ -1,4 +1,4 @@
-// Every page has an address: `write` makes it, `read` understands it. Unknown keys are kept in `rest`.
+// Converts between routes and URLs, with `write` and `read`. Unknown keys are kept in `rest`.
 import { type Filter, type Order, orders, readFilter, writeFilter } from "./filter";
 import { type Pair, readPairs, writePairs } from "./pairs";
 
@@ -62,25 +62,28 @@ export type FunnelMode = (typeof funnelModes)[number];
 /** Path Finder. Activities are types of signals. */
 export interface PathsPlace {
   page: "paths";
-  /** The path definition whose paths are shown; without one: all signals that are kept. */
+  /** The path definition to use. Without one, paths are built from all recorded signals. */
   of?: string;
-  /** The journey whose stages are shown instead of signals; `version`: only of those who began in it. */
+  /**
+   * The journey whose stages are shown instead of signals. `version` keeps only executions that started in that
+   * version.
+   */
   stages?: string;
   version?: number;
   /** What happened in the stages is shown as well, such as failed actions. */
   details?: boolean;
-  /** The journey whose signals are shown, and no others; the view of conformance compares with its ways. */
+  /** Shows only this journey's signals. The conformance view compares paths with its transitions. */
   model?: string;
   /** All signals, together with events for the emails that customers were sent. */
   messages?: boolean;
-  /** Activities that are left out; `bank.*` is all that begin so. */
+  /** Activities to leave out. `bank.*` matches all with that prefix. */
   hide?: string[];
   /** The conditions that every path must meet, as JSON. See docs/reference/path-reports.md. */
   only?: string[];
-  /** Only paths that begin in this time: from a day, or so many days ago (`30d`), and until a day that still counts. */
+  /** Only paths that started between `since` (a date, or days ago as in `30d`) and `until` (an inclusive date). */
   since?: string;
   until?: string;
-  /** Only events in this time: the last days (`30d`), or two days and all between them (`2026-12-01..2026-12-24`). */
+  /** Only events in this period: recent days (`30d`), or an inclusive range (`2026-12-01..2026-12-24`). */
   during?: string;
   /** Only the paths of this audience's members. */
   audience?: string;
@@ -92,18 +95,18 @@ export interface PathsPlace {
   /** How many activities and arrows the map shows. */
   points?: number;
   arrows?: number;
-  /** The activity that is chosen; `next`: the one that its arrow leads to. */
+  /** The selected activity. With `next`, the arrow from `at` to `next` is selected. */
   at?: string;
   next?: string;
-  /** The path that is chosen, by its short name; `all`: rare ones are known, too. */
+  /** The hash of the selected path. `all` loads rare paths too. */
   path?: string;
   all?: boolean;
   /** The activity after which, or before which, paths are followed. */
   from?: string;
   to?: string;
-  /** Repetitions in a row are drawn one by one. */
+  /** Draws consecutive repeats of an activity separately. */
   repeats?: boolean;
-  /** The funnel: its steps in order, the time for all of them, and how they may follow one another. */
+  /** The funnel's steps in order, its overall time limit (`within`), and how steps are matched (`mode`). */
   step?: string[];
   within?: string;
   mode?: FunnelMode;
@@ -114,7 +117,7 @@ export interface PathsPlace {
    * against all others. */
   group?: string[];
   with?: string[];
-  /** The table of figures; `columns` may be `none`. */
+  /** The axes of the table in Explore. `columns` may be `none`. */
   rows?: string;
   columns?: string;
   figure?: PathFigure;
@@ -137,19 +140,19 @@ export type Route =
   | PathsPlace
   | RecordsPlace
   | { page: "definitions" }
-  // `title`: of a definition that is being created
+  // `title` is the title of a definition that is being created.
   | { page: "definition"; name: string; title?: string }
   | { page: "export"; journey?: string }
   // Without a name: the first dashboard. `period` and `zone` override its own. `filter`: chosen values, as `Country=NL`.
   | { page: "analytics"; name?: string; period?: string; zone?: string; filter?: string[] }
-  // figures that somebody saved, of paths that began in a time
+  // Saved reports, limited to the paths that started between `since` and `until`.
   | { page: "dashboard"; since?: string; until?: string }
   | { page: "journeys" }
   | { page: "journey"; name: string; version?: number; show?: Show; as?: "drawing" | "table"; at?: string }
   // Without a name: an unpublished journey, which is blank unless `draft` gives its ID. `try`: the test customer, from 1.
   // `template`: an email template that the builder offers to add.
   | { page: "builder"; name?: string; draft?: string; at?: string; try?: number; template?: string }
-  // of e-mails; one of them may not be saved yet
+  // Email templates. `name` may be that of a template that has not been saved yet.
   | { page: "templates" }
   | { page: "template"; name: string }
   // `at`: the open message; `to`: part of the recipient
@@ -182,14 +185,14 @@ export type Route =
   | { page: "enrol"; journey?: string }
   | { page: "log-import" }
   | { page: "customer"; customer: Identifier; kinds?: Kind; source?: string; journey?: string }
-  // `mine`: those of the user of this browser
+  // `mine` shows only the current user's tasks.
   | { page: "tasks"; queue?: string; mine?: boolean }
   | { page: "catalogue"; type?: string }
   // `type` and `customer`: part of the type and of an identifier
   | { page: "feed"; type?: string; customer?: string }
   // unmatched signals
   | { page: "signals"; journey?: string; stage?: string; type?: string }
-  // addresses where other applications send signals
+  // Connected applications and incoming webhooks.
   | { page: "integrations"; at?: string }
   | { page: "hooks"; at?: string }
   | { page: "cluster"; node?: string; shard?: number }
@@ -227,7 +230,7 @@ function pathAndPairs(place: Route): [path: string, pairs: Pair[]] {
       return [`/paths/definitions/${name(place.name)}`, pairsOf({ title: place.title })];
     case "records":
     case "paths": {
-      // what it may have, in the order in which it is read
+      // Parsing an empty fragment yields every supported key, in a fixed order.
       const [, ...keys] = Object.keys(readPaths(new Taker([]))) as (keyof PathsPlace)[];
       return [`/${place.page}`, pairsOf(Object.fromEntries(keys.map((key) => [key, place[key]])))];
     }
@@ -322,7 +325,7 @@ export function write(place: WorkspaceRoute): string {
   return `${prefix}${path}${behind === "" ? "" : `#${behind}`}`;
 }
 
-/** Takes pairs by their key, one after the other; what nobody took is left. */
+/** Consumes URL pairs by key. Unconsumed pairs remain in `left`. */
 class Taker {
   readonly left: Pair[];
 
@@ -531,7 +534,7 @@ function known(path: string[], taker: Taker): Route | undefined {
   return undefined;
 }
 
-/** Without the keys that have no value, so that places can be compared. */
+/** Drops undefined values, so that routes can be compared. */
 function bare<T extends object>(value: T): T {
   return Object.fromEntries(Object.entries(value).filter(([, v]) => v !== undefined)) as T;
 }

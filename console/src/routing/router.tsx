@@ -1,4 +1,4 @@
-// The current address, and links. Links are made here only, so each leads to a page of ours, or to http(s).
+// The current route, and link components. They ensure that a link leads to a console page or an http(s) URL.
 import { type AnchorHTMLAttributes, type MouseEvent, type ReactNode, useMemo, useSyncExternalStore } from "react";
 import { needsOf, useCan } from "./access";
 import { defaultWorkspace, type Route, type WorkspaceRoute, read, write } from "./route";
@@ -16,7 +16,7 @@ function subscribe(listener: () => void) {
   };
 }
 
-// The pages of the cluster have no workspace in their address: the one seen before is kept for the way back.
+// Cluster URLs name no workspace, so the last one is remembered for links back to workspace pages.
 let lastWorkspace = defaultWorkspace;
 
 /** Sets the workspace that the cluster's pages link back to, before any other page has been shown. */
@@ -41,7 +41,7 @@ export function useRoute(): WorkspaceRoute {
   }, [here]);
 }
 
-/** Shows another place. `replace`: without a step in the history, for what was changed on the same page. */
+/** Navigates to a route. `replace` adds no history entry, which suits changes within a page. */
 export function go(place: Route & { workspace?: string; rest?: WorkspaceRoute["rest"] }, replace = false) {
   const target = write({ workspace: lastWorkspace, ...place });
   if (target === address()) return;
@@ -71,7 +71,7 @@ export function Link({ to, onClick, children, ...others }: LinkProps) {
   );
 }
 
-/** An address that somebody else wrote: a link only if it is http(s), else text. */
+/** Renders an untrusted URL as a link if it is http(s), and otherwise as text. */
 export function OutsideLink({ url }: { url: string }) {
   const safe = /^https?:\/\//i.test(url) && URL.canParse(url);
   return safe ? (

@@ -1,4 +1,4 @@
-// What a person chose for this browser: colours and the height of rows.
+// The user's theme and row density, stored in this browser.
 export type Theme = "system" | "light" | "dark";
 export type Density = "normal" | "dense";
 
@@ -14,7 +14,7 @@ function store(key: string, value: string) {
   try {
     localStorage.setItem(key, value);
   } catch {
-    // as above
+    // Storage is turned off, so the choice lasts only until the page is reloaded.
   }
 }
 

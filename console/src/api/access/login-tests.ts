@@ -1,4 +1,4 @@
-// Test logins. The tab remembers a test's secret while it is at the provider.
+// Test logins. A test's secret is kept in session storage while the tab visits the login provider.
 import { change } from "../core/client";
 import { LoginTests } from "../generated/sojourn/v1/login_tests_pb";
 

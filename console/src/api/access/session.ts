@@ -36,7 +36,7 @@ export const clusterLevel = () => level;
 export const sessionKey = ["session"];
 export const refreshSession = () => queries.invalidateQueries({ queryKey: sessionKey });
 
-/** Open clusters never need this service, so it is loaded on demand. */
+/** A cluster without logins never needs this service, so it is loaded on demand. */
 const people = async () => (await import("../generated/sojourn/v1/people_pb")).People.method;
 
 /** Also applies the user's name and formats, so that they are in place before any page renders. */

@@ -14,7 +14,10 @@ export interface Answered<K extends keyof Reports> {
 
 const every = 30_000;
 
-/** The server waits most of this time for shards without an owner, so it is long only where reports take long. */
+/**
+ * The timeout of a report, in milliseconds. The server spends most of it waiting for any shard without an owner, so it
+ * starts short and is raised only after a report has timed out.
+ */
 let patience = 10_000;
 
 interface Request {
@@ -35,7 +38,7 @@ async function ask(request: Request, signal: AbortSignal) {
   try {
     return await call(Paths.method.report, request, signal, patience);
   } catch (error) {
-    // it is asked again
+    // The report timed out, so give later requests more time.
     if (!signal.aborted && Date.now() - begun >= patience) patience = 60_000;
     throw error;
   }
@@ -54,17 +57,17 @@ export interface PathSource {
   model?: string;
   /** All signals, together with events for the emails that customers were sent. */
   messages?: boolean;
-  /** What happened in the stages is an activity, too. */
+  /** Also treats the events within each stage as activities. */
   details?: boolean;
-  /** Without the events of these activities. */
+  /** Activities whose events are left out. */
   hide?: readonly string[];
   /** A report configuration, as JSON, that the other keys add to. */
   config?: string;
-  /** Only some of them: see `conditionsOf`. */
+  /** Conditions that a path must meet: see `conditionsOf`. */
   only?: readonly string[];
   since?: string;
   until?: string;
-  /** Only the events in this time: see `rangeOf`. */
+  /** Only the events in this period: see `rangeOf`. */
   during?: string;
   /** Conditions on properties, as JSON. */
   where?: string;
@@ -84,7 +87,7 @@ function configOf(whose: PathSource, config: object): string {
   const { hide = [], details, during } = whose;
   const where = Object.entries(whereOf(whose) ?? {}).filter(([, wanted]) => !isUnfinished(wanted));
   return JSON.stringify({
-    // A number and the list behind it must agree on who still has time.
+    // Rounded to the hour, so that a count and the list that it links to agree on which paths are still in progress.
     as_of: new Date(thisHour()).toISOString(),
     ...(during && { during: rangeOf(during) }),
     ...base,
@@ -123,14 +126,14 @@ export function usePathReports<K extends keyof Reports>(
   const read = async (signal: AbortSignal) => {
     const { report, missingShards, dropped } = await ask(request, signal);
     const json = JSON.parse(report) as Reports;
-    // one report comes as it is, several as an object of them
+    // The server returns a single report directly, and several as an object keyed by name.
     const reports = (names.length === 1 ? { [names[0] ?? ""]: json } : json) as Pick<Reports, K>;
     return { reports, missingShards: missingShards.length, dropped };
   };
   return useAnswer(keyOf(Paths.method.report, request), read, { every, ...options });
 }
 
-/** A journey along these paths, or along the most frequent ones, with what it would do. */
+/** Drafts a journey from these paths, or else from the most frequent ones, and predicts its results. */
 export function usePathDraft(whose: PathSource, paths: readonly (readonly string[])[], goals: readonly string[]) {
   const request = {
     workspace: whose.workspace,

@@ -1,4 +1,4 @@
-// What the counters know of journeys.
+// Journey reports, and the totals and conversion rates derived from them.
 import { useQueries } from "@tanstack/react-query";
 import { call } from "../core/client";
 import { Journeys, type ReportResponse, type StageReport } from "../generated/sojourn/v1/journeys_pb";
@@ -7,18 +7,18 @@ import { rate } from "../../format/numbers";
 import { statusWord } from "../executions/list";
 import { keyOf } from "../core/read";
 
-/** Journeys whose reports are asked for at once. */
+/** The most journeys whose reports are requested at once. */
 export const mostReports = 50;
 
 export interface Reports {
   get: (name: string) => ReportResponse | undefined;
-  /** All that were asked for have come. */
+  /** Whether all requested reports have arrived. */
   complete: boolean;
-  /** What a report says; "…" until it has come, "–" for a journey whose report is not asked for. */
+  /** Formats a journey's report with `say`. Returns "…" while it loads, and "–" if it was not requested. */
   text: (name: string, say: (report: ReportResponse) => string) => string;
 }
 
-/** Reports of several journeys, by name; each is counted in all shards, so not every few seconds. */
+/** The reports of several journeys, by name. Each report reads every shard, so they are polled infrequently. */
 export function useReports(workspace: string, names: readonly string[]): Reports {
   const asked = names.slice(0, mostReports);
   const answers = useQueries({
@@ -63,11 +63,11 @@ export const conversionSteps = ({ outcomes }: ReportResponse): string[] => [
   ),
 ];
 
-/** The entries into a journey or a stage. A migrated one counts where it continued. */
+/** The number of entries into a journey or stage. A migrated execution counts only at its destination. */
 export const entriesOf = (counts: ReportResponse | StageReport): bigint =>
   ("started" in counts ? counts.started : counts.entered) + counts.migratedIn - counts.migratedOut;
 
-/** The entries that a conversion rate is a share of: all but those that a merge ended. */
+/** The denominator of the conversion rate: all entries, except executions that a customer merge ended. */
 export const ratedOf = (report: ReportResponse): bigint =>
   report.outcomes
     .filter(({ status, outcome }) => status === Status.STOPPED && outcome === "merged")

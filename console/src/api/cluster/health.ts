@@ -1,4 +1,4 @@
-// What is wrong with the cluster, from its status: the worst first, each with what to do.
+// Derives the cluster's problems from its status, worst first, each with advice.
 import {
   ChangeState,
   type ClusterStatus,
@@ -14,7 +14,7 @@ export interface Ailment {
   grave: boolean;
   /** What is wrong. */
   text: string;
-  /** What that means, and what to do. */
+  /** The consequences of the problem, and how to fix it. */
   advice: string;
   node?: bigint;
   shard?: number;
@@ -33,7 +33,7 @@ const first = (shards: ShardStatus[]) => {
 /** Clocks that differ by more than this are not being synchronised. */
 const clockLimit = 500_000n;
 
-/** Of the server's problems, those that the console says itself, with a link to the node or shard. */
+/** Problem codes from the server that are skipped, because the console describes these problems itself. */
 const reportedAbove = new Set(["no_owner", "no_catalog_owner", "node_away", "change_paused", "relay_failing"]);
 
 const sentence = (text: string) => (text.charAt(0).toUpperCase() + text.slice(1)).replaceAll(/`([^`]*)`/g, "“$1”");

@@ -15,13 +15,13 @@ import { toApiError } from "./errors";
 
 const transport = createGrpcWebTransport({ baseUrl: globalThis.location?.origin ?? "http://127.0.0.1" });
 
-/** How long a call may take; the server gets it too. */
+/** The default timeout of a call, in milliseconds. It is also sent to the server as the deadline. */
 const patience = 10_000;
 
 /** Receives the event `unauthenticated` when the server no longer accepts the session. */
 export const sessionEvents = new EventTarget();
 
-/** Reads something, or asks for a change with an id that makes asking again safe. */
+/** Makes a call that is safe to repeat: a read, or a write with an idempotency ID. */
 export async function call<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
@@ -46,7 +46,7 @@ export async function call<I extends DescMessage, O extends DescMessage>(
   }
 }
 
-/** Changes something. Rejects with `Failed`, which says whether it may have been done. */
+/** Makes a write call. Rejects with `Failed`, which says whether the write may have been applied anyway. */
 export async function change<I extends DescMessage, O extends DescMessage>(
   method: DescMethodUnary<I, O>,
   request: MessageInitShape<I>,
@@ -59,7 +59,7 @@ export async function change<I extends DescMessage, O extends DescMessage>(
   }
 }
 
-/** What the server sends from now on, until `signal` ends it. */
+/** Yields the responses of a server stream until it ends or `signal` is aborted. */
 export async function* stream<I extends DescMessage, O extends DescMessage>(
   method: DescMethodServerStreaming<I, O>,
   request: MessageInitShape<I>,

@@ -2,7 +2,7 @@
 import { useSyncExternalStore } from "react";
 
 export interface Connection {
-  /** Milliseconds since 1970; 0: not yet. */
+  /** The time of the last response, in milliseconds since 1970; 0 before the first. */
   heardAt: number;
   lost: boolean;
 }
@@ -11,7 +11,7 @@ let state: Connection = { heardAt: 0, lost: false };
 const listeners = new Set<() => void>();
 
 function become(next: Connection) {
-  // A second is fine enough for people.
+  // While the connection state stays the same, notify listeners at most once a second.
   if (next.lost === state.lost && Math.floor(next.heardAt / 1000) === Math.floor(state.heardAt / 1000)) return;
   state = next;
   for (const listener of listeners) listener();

@@ -1,4 +1,4 @@
-// Errors of the server, as sentences. Their details are google.rpc messages; the three that the server sends are read here.
+// Turns server errors into messages for the user, and decodes the three google.rpc detail types that the server sends.
 import { BinaryReader } from "@bufbuild/protobuf/wire";
 import { Code, ConnectError } from "@connectrpc/connect";
 import { type ApiError, Failed, refusal } from "../../format/api-error";
@@ -128,10 +128,10 @@ const byCode: Partial<Record<Code, Sentence>> = {
 
 const upper = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
 
-/** `changes`: whether the call would have changed something, so that no answer means that it may have been done. */
+/** Set `changes` for a write, so that a missing response is reported as an unknown outcome. */
 export function toApiError(error: unknown, changes = false): ApiError {
   const wrong = ConnectError.from(error);
-  // The server reports its own limits as gRPC errors.
+  // The server reports its own limits as gRPC errors, so a plain HTTP 413 comes from a proxy.
   if (wrong.rawMessage === "HTTP 413")
     return refusal(
       "The request is too large for the proxy in front of Sojourn",
@@ -140,7 +140,7 @@ export function toApiError(error: unknown, changes = false): ApiError {
   const details = detailsOf(wrong);
   const cause = details.reason ?? "";
   const silent = wrong.code === Code.DeadlineExceeded || wrong.code === Code.Canceled || wrong.code === Code.Unknown;
-  // Without a reason of ours an answer did not come from the server: the connection broke, before or after it was done.
+  // The server's errors carry a cause. Without one, the connection broke, either before or after the call took effect.
   const broken = wrong.code === Code.Unavailable && cause === "";
   const unknown = changes && (silent || broken);
   const base = unknown

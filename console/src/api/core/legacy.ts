@@ -1,4 +1,4 @@
-// Decodes text that has no code: stored errors, and responses from a node of an earlier release during an upgrade.
+// Parses text for which there is no structured field: stored errors, and responses from older nodes during an upgrade.
 import { type TimelineEntry, type Way, Way_State } from "../generated/sojourn/v1/executions_pb";
 import type { Event } from "../generated/sojourn/v1/types_pb";
 

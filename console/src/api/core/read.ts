@@ -1,4 +1,5 @@
-// Reading from the server: kept in Query under service, method and request, and asked again while the page is visible.
+// Hooks for reading from the server. TanStack Query caches by service, method and request, and polls while the page is
+// visible.
 import {
   create,
   type DescMessage,
@@ -30,10 +31,10 @@ export const queries = new QueryClient({
   },
 });
 
-/** An answer, as far as there is one. Old figures stay until new ones arrive. */
+/** The state of a read. The previous data stays available during a refresh. */
 export interface Read<T> {
   data: T | undefined;
-  /** Why there is no answer, or none that is new. */
+  /** Why the latest request failed. `data` may still hold an earlier response. */
   error: ApiError | undefined;
   /** When the data came, in milliseconds since 1970. */
   at: number;
@@ -43,13 +44,13 @@ export interface Read<T> {
 export interface AskOptions {
   /** Milliseconds between two calls. With `false`, the call is repeated only while the server cannot answer yet. */
   every?: number | false;
-  /** Nothing is asked while this is false. */
+  /** No request is sent while this is false. */
   when?: boolean;
-  /** Until there is an answer, that to the request before is shown if so many parts of both keys are equal. */
+  /** While a new request loads, keeps the previous data if the first `keep` parts of their query keys are equal. */
   keep?: number;
 }
 
-/** A timeout does not count, because repeating an expensive call would slow the server down further. */
+/** Whether an error is worth retrying. A timeout is not: repeating an expensive call would slow the server further. */
 const isUnavailable = (error: unknown) => error instanceof ConnectError && error.code === Code.Unavailable;
 
 export function useAnswer<T>(
@@ -86,5 +87,5 @@ export function useRead<I extends DescMessage, O extends DescMessage>(
   return useAnswer(keyOf(method, request), (signal) => call(method, request, signal), options);
 }
 
-/** After a change: everything that is shown is asked for again. */
+/** Refetches everything on the page. Call it after a write. */
 export const refreshAll = () => queries.invalidateQueries();

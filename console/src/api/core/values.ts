@@ -14,7 +14,7 @@ function plain(value: Value | undefined): unknown {
     case "bytes":
       return `${kind.value.length} bytes`;
     case "timestamp":
-      // Seen from 1970, every date shows its year.
+      // Passing 1970 as the current time forces the year to be shown.
       return moment(kind.value, 0n);
     case "duration":
       return span(Number(kind.value) / 1e6);
@@ -49,7 +49,7 @@ export function readJson(bytes: Uint8Array): unknown {
   }
 }
 
-/** Why a typed text is not a JSON object. An empty text counts as one. */
+/** Explains why the input is not a JSON object, if it is not. Blank input counts as `{}`. */
 export function jsonObjectError(text: string): string | undefined {
   try {
     const value: unknown = JSON.parse(text.trim() || "{}");

@@ -1,4 +1,4 @@
-// Customers by any of their identifiers, also while one is still being typed.
+// Looks up customers by any of their identifiers, or by a prefix while the user types.
 import { useEffect, useState } from "react";
 import type { Identifier } from "../../routing";
 import { call } from "../core/client";
@@ -13,7 +13,7 @@ import { type Read, useRead } from "../core/read";
 
 const textOf = ({ name, value }: Identifier) => `${name}=${value}`.toLowerCase();
 
-/** First identifiers of those that were found by another one: looking for them costs the server more than reading them. */
+/** Caches the primary identifier of customers found by another one, because a direct read is cheaper than a search. */
 const keys = new Map<string, Identifier>();
 
 /** Reads `name=value`; anything else is an email address. */
@@ -44,7 +44,7 @@ export async function getCustomer(
   }
 }
 
-/** A text once it has not changed for a moment. */
+/** Debounces `text` by `delay` milliseconds. */
 export function useSettled(text: string, delay = 150): string {
   const [settled, setSettled] = useState(text);
   useEffect(() => {
@@ -54,13 +54,13 @@ export function useSettled(text: string, delay = 150): string {
   return settled;
 }
 
-/** Those with an identifier that begins like the text, or like `name=value`. */
+/** Finds customers with an identifier that starts with `text`, which may have the form `name=value`. */
 export function useFound(workspace: string, text: string, limit = 8): Read<FindCustomersResponse> {
   const prefix = useSettled(text.trim());
   return useRead(Customers.method.find, { workspace, prefix, limit }, { when: prefix !== "", every: false, keep: 2 });
 }
 
-/** The identifier that a text is the beginning of; else the first one. */
+/** The customer's identifier that starts with `text`, or else their first one. */
 export function matching({ identifiers }: FoundCustomer, text: string): Identifier | undefined {
   const small = text.trim().toLowerCase();
   return (

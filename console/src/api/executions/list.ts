@@ -1,4 +1,4 @@
-// Executions by a filter: the server looks for them, orders and counts them.
+// Lists and counts executions. The server does the filtering and sorting.
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { Filter, Order } from "../../routing/filter";
 import { readSpan } from "../../format/spans";
@@ -30,7 +30,7 @@ const isStatusWord = (word: string): word is StatusWord => word in statusWords;
 export const statusWord = (status: Status): StatusWord | "" =>
   (Object.keys(statusWords) as StatusWord[]).find((word) => statusWords[word] === status) ?? "";
 
-/** A status as the console words it; the API and addresses call a pause "held". */
+/** The label of a status. The API and URLs say "held" where the console says "paused". */
 export const statusLabel = (word: string) => (word === "held" ? "paused" : word);
 
 export const isInside = (execution: Execution) =>
@@ -55,7 +55,10 @@ const rangesOf = (spans: string[] | undefined, ahead = false) =>
 const combine = (conditions: string[], operator: "&&" | "||") =>
   conditions.length > 1 ? conditions.map((condition) => `(${condition})`).join(` ${operator} `) : conditions[0];
 
-/** A filter as the server takes it. A relative span ends now, so each call makes its own. */
+/**
+ * Converts a filter to its API form. Relative periods are resolved against the current time, so call it for each
+ * request.
+ */
 export function requestOf(filter: Filter): MessageInitShape<typeof ExecutionFilterSchema> {
   const applications = filter.application?.map((name) => `execution.application == ${JSON.stringify(name)}`);
   const conditions = [filter.where, applications].flatMap((any) => combine(any ?? [], "||") ?? []);
@@ -99,7 +102,7 @@ export interface List {
   executions: Execution[];
   /** There are more than were fetched. */
   more: boolean;
-  /** In the order that was asked for; false: there are too many for the server to order. */
+  /** False if there were too many executions for the server to sort. */
   ordered: boolean;
   /** Shards without an owner: their executions are left out. */
   missing: number[];
@@ -112,7 +115,7 @@ export interface Sorting {
 
 const page = 1_000;
 
-/** The first `most` of those that pass. */
+/** Fetches the first `most` executions that match the filter. */
 export async function listExecutions(
   workspace: string,
   filter: Filter,

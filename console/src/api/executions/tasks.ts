@@ -1,4 +1,4 @@
-// Tasks of people: what is done with them, and what somebody else did with them meanwhile.
+// Claims and completes tasks, and explains a refusal when another user acted first.
 import { Failed } from "../../format/api-error";
 import { call, change } from "../core/client";
 import { type Execution, Executions, type OwedInfo } from "../generated/sojourn/v1/executions_pb";
@@ -6,11 +6,14 @@ import { type Task, Tasks } from "../generated/sojourn/v1/tasks_pb";
 
 export { type Task, Tasks } from "../generated/sojourn/v1/tasks_pb";
 
-/** The action that a task is, as long as it is open: its id ends with the number of the action. */
+/** The pending action of an open task. A task's ID ends with the number of its action. */
 export const owedOf = ({ id }: Task, execution: Execution): OwedInfo | undefined =>
   execution.owed.find(({ number }) => id.endsWith(`.${number}`));
 
-/** Whether it was refused because somebody else was sooner; `claims`: it was to be taken. */
+/**
+ * Explains a refusal if another user closed or claimed the task first. `claims` is true if the refused call was a
+ * claim.
+ */
 async function sooner(workspace: string, task: Task, claims: boolean): Promise<string | undefined> {
   try {
     const { execution } = await call(Executions.method.get, { execution: { workspace, id: task.execution } });
@@ -40,7 +43,7 @@ async function reportOutcome(task: Task, by: By, done: Promise<unknown>, claims 
   }
 }
 
-/** Gives a task to somebody; to nobody, if `to` is empty. */
+/** Assigns a task to `to`, or unassigns it if `to` is empty. */
 export const claimTask = (task: Task, to: string, by: By) =>
   reportOutcome(task, by, change(Tasks.method.claim, { ...by, id: task.id, to }), to !== "");
 

@@ -1,5 +1,5 @@
-// What happened, as people tell it: newest first, by day, a cause and its effects as one entry, the attempts of an action
-// as one line.
+// Builds the timeline for display: newest first, grouped by day. A cause and its effects form one item, as do all
+// attempts of an action.
 import type { Journey } from "../../document";
 import { list, many } from "../../format/numbers";
 import { isProgressNote, parsePlace } from "../../document/place";
@@ -17,7 +17,7 @@ import { changesIdentity, isImportSkip } from "../core/legacy";
 export type Tone = "bad" | "warn" | "good" | "plain" | "quiet";
 
 export interface Effect {
-  /** The journey that it concerns: its name. */
+  /** The name of the affected journey. */
   journey: string;
   execution: string;
   text: string;
@@ -29,9 +29,9 @@ export interface Effect {
 export interface Item {
   key: string;
   at: bigint;
-  /** When it was decided, if that was noticeably later. */
+  /** When the event was processed, if that was noticeably later than it occurred. */
   decidedAt?: bigint;
-  /** The application, the clock, a person. */
+  /** Who caused the event: an application, the clock or a person. */
   source: string;
   sourceKind: "application" | "clock" | "person" | "action" | "email" | "server";
   /** What happened. */
@@ -39,7 +39,7 @@ export interface Item {
   effects: Effect[];
   /** What changed in the customer record. */
   note?: string;
-  /** Nothing came of it, or what always does. */
+  /** The item had no notable effect, so it can be collapsed with similar ones. */
   routine: boolean;
   /** The records behind it, the newest first. */
   entries: TimelineEntry[];
@@ -47,7 +47,7 @@ export interface Item {
 
 export type Find = (journey: string) => Journey | undefined;
 
-/** Names stages as the journey does. */
+/** Returns a lookup from stage ID to title. */
 const stages = (journey: Journey | undefined) => (name: string) =>
   journey?.stages.find((stage) => stage.name === name)?.title ?? titleOf(name);
 
@@ -83,7 +83,7 @@ function eventWords(event: Event, { title, type, actionOf }: Telling, reached?: 
     case "started":
       return say(`started in ${title(what.value.stage)}`, "good");
     case "fact":
-      // Of the server's notes about a transition, only that of `idle` counts as a change.
+      // The server stores trigger progress as facts. Only an `idle` trigger's are marked as changed.
       if (what.value.changed && isProgressNote(what.value.path)) return say("inactivity timer restarted");
       return what.value.changed
         ? say(`${short(what.value.path, type)} set to ${valueText(what.value.value)}`)
@@ -170,7 +170,7 @@ function eventWords(event: Event, { title, type, actionOf }: Telling, reached?: 
   }
 }
 
-/** Moves that follow one another are one: Applied → Nudged → Live. */
+/** Joins consecutive moves into one path: Applied → Nudged → Live. */
 function moves(events: readonly Event[], title: (stage: string) => string): string | undefined {
   const path: string[] = [];
   for (const { what } of events) {
@@ -185,7 +185,8 @@ const worst = (tones: Tone[]): Tone =>
   (["bad", "warn", "good", "plain"] as const).find((tone) => tones.includes(tone)) ?? "quiet";
 
 function effectOf(part: ExecutionEvents, telling: Telling): Effect {
-  // An action that failed for good, or could not be rendered, is also an incident and a fact: reported once.
+  // An action that failed permanently or could not be rendered also produces an incident and a fact. Report it only
+  // once.
   const settled = part.events.some(({ what }) => what.case === "settled" || what.case === "unrendered");
   const reported = part.events.filter(
     ({ what }) =>
@@ -305,7 +306,7 @@ function attributesSet({ cause }: TimelineEntry): string | undefined {
   return pairs.length > 0 ? pairs.map(([name, value]) => `${name} set to ${showPlain(value)}`).join("; ") : undefined;
 }
 
-/** From how many microseconds on it is reported that something was decided later than it happened: as after an import. */
+/** The delay, in microseconds, beyond which an item also shows when it was processed, as after an import. */
 const later = 60_000_000n;
 
 /** The effects describe only the events that pass `shows`. */
@@ -353,7 +354,7 @@ export function itemsOf(
       routine,
       entries: [entry],
     };
-    // All attempts of an action are one line: the newest says how it is.
+    // All attempts of an action share one line, which shows the latest result.
     const action =
       entry.cause?.cause.case === "action" ? `${entry.parts[0]?.execution} ${entry.cause.cause.value}` : undefined;
     const before = action === undefined ? undefined : attempts.get(action);
@@ -369,7 +370,7 @@ export function itemsOf(
 
 export interface Run {
   key: string;
-  /** Routine that is folded into one line. */
+  /** Whether these are routine items, collapsed into one line. */
   folded: boolean;
   items: Item[];
 }
@@ -406,7 +407,7 @@ export function daysOf(items: readonly Item[], folding: boolean): Day[] {
   return days;
 }
 
-/** Which application brought an attribute its value, as far as these entries tell. */
+/** The source of the signal that set an attribute, if that signal is among `entries`. */
 export function sourceOf(entries: readonly TimelineEntry[], attribute: string, occurred: bigint): string | undefined {
   for (const { cause, occurred: at } of entries) {
     if (at !== occurred || cause?.cause.case !== "signal") continue;

@@ -1,5 +1,5 @@
-// What happens to one execution or customer, as it happens. A browser opens six connections to a server, for all tabs
-// together, so there is one watch at most, in the visible tab.
+// Live updates for one execution or customer. Browsers allow six connections to a server across all tabs, so only the
+// visible tab holds a stream, and at most one.
 import { create, fromJsonString, type MessageInitShape, toJsonString } from "@bufbuild/protobuf";
 import { useEffect } from "react";
 import { stream } from "../core/client";
@@ -14,14 +14,14 @@ async function follow(request: MessageInitShape<typeof WatchRequestSchema>, happ
         if (what.case !== "started") happened();
       }
     } catch {
-      // The page asks every few seconds anyway; this only makes it quicker.
+      // Errors can be ignored: the page also polls, and the stream only makes updates arrive sooner.
     }
     await new Promise((done) => setTimeout(done, pause));
   }
 }
 
 export function useWatch(request: MessageInitShape<typeof WatchRequestSchema> | undefined, happened: () => void) {
-  // As text, so that an equal request is the same one.
+  // Serialised, so that a new but equal request object does not restart the effect.
   const text = request && toJsonString(WatchRequestSchema, create(WatchRequestSchema, request));
   useEffect(() => {
     if (text === undefined) return undefined;

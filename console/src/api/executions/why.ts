@@ -1,4 +1,4 @@
-// Why an execution is where it is, in sentences made from the fields of the answer.
+// Turns a `WhyResponse` into sentences that explain why an execution is in its stage.
 import { conditionLabel } from "../../document/labels";
 import { type Journey, pathOf, within } from "../../document/model";
 import { completionOf } from "../../document/results";
@@ -23,7 +23,7 @@ export type Sign = "signal" | "time" | "condition" | "hand";
 export interface ConditionRow {
   source: string;
   state: "met" | "not met" | "not set" | "error" | "each signal";
-  /** What has never arrived, or why it cannot be computed. */
+  /** The values that are missing, or why the condition cannot be evaluated. */
   detail: string;
   /** The values that it tests, such as "is `paid`, expected `Paid`". Values are between backticks. */
   values: string;
@@ -33,15 +33,15 @@ export interface WayRow {
   key: string;
   number?: number;
   sign: Sign;
-  /** What opens it. */
+  /** Describes the transition's trigger. */
   text: string;
-  /** Where it leads: a title; empty where it leads nowhere. */
+  /** The title of the target stage, or a note that the customer stays. Empty if there is no target. */
   to: string;
-  /** When time opens it. */
+  /** When a timed transition is due. */
   opensAt?: bigint;
-  /** How it is now, in a word or two; times are shown instead. */
+  /** The transition's state in a word or two, shown if there is no due time. */
   state: string;
-  /** Its `within` has passed in this visit. */
+  /** The transition's `within` window has expired for this visit. */
   closed: boolean;
   /** The signals that `all` or `sequence` still needs, once some of them have arrived. */
   remaining?: string;
@@ -64,7 +64,7 @@ const conditionRow = ({ source, state, missing, error, detail }: Condition): Con
   values: detail,
 });
 
-/** The same condition is listed once for each signal type of a way. */
+/** Removes duplicates: the server lists a condition once for each signal type of a transition. */
 const once = (conditions: ConditionRow[]) =>
   conditions.filter((one, at) => conditions.findIndex((other) => other.source === one.source) === at);
 
@@ -97,7 +97,7 @@ function stateOf(way: Way, sign: Sign, signals: number): string {
   return "";
 }
 
-/** The titles of stages: as written in the journey. */
+/** Returns a lookup from stage ID to title. */
 export const titles = (journey: Journey | undefined) => (name: string) =>
   journey?.stages.find((stage) => stage.name === name)?.title ?? titleOf(name);
 
@@ -109,7 +109,7 @@ export function wayRow(given: Way, journey: Journey | undefined): WayRow {
   const written = journey?.stages
     .flatMap((stage) => stage.ways)
     .find((one) => path.length > 0 && within(one.path, path));
-  // `all` and `sequence` wait for each of their signals; what is missing of them has arrived.
+  // `all` and `sequence` need each of their signals. A signal that is no longer in `waitsFor` has already arrived.
   const signals = written?.each ? written.signals.length : way.waitsFor.length;
   const conditions = once(way.conditions.map(conditionRow));
   return {
@@ -136,11 +136,11 @@ export function wayRow(given: Way, journey: Journey | undefined): WayRow {
 export interface DeadlineRow {
   key: string;
   at: bigint;
-  /** What it is: the deadline of the journey, a repeat. */
+  /** Describes the timer, such as the journey's deadline or a repeat. */
   text: string;
-  /** What happens then. */
+  /** What happens when the timer fires. */
   does: string;
-  /** It moves or ends the execution. */
+  /** Whether the timer moves or ends the execution. */
   moves: boolean;
 }
 
@@ -174,7 +174,7 @@ function outcomeOf([only, ...others]: readonly ConditionRow[] = []) {
   return completion && "outcome" in completion ? completion : undefined;
 }
 
-/** Undefined if only time leads out of the stage. */
+/** Describes what the stage is waiting for. Undefined if only a timer can still move the execution automatically. */
 function waitsFor(ways: readonly WayRow[]): string | undefined {
   const signals = ways.filter((way) => way.sign === "signal" && !way.closed).map((way) => way.remaining ?? way.text);
   const conditions = ways
@@ -199,7 +199,7 @@ function waitsFor(ways: readonly WayRow[]): string | undefined {
       : undefined;
 }
 
-/** Why nothing happens, in one or two sentences. */
+/** Explains the execution's current state in one or two sentences. */
 export function summary(why: WhyResponse, journey: Journey | undefined, today = now()): string {
   const { execution } = why;
   if (!execution) return "";

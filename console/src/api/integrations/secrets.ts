@@ -43,7 +43,7 @@ export type SecretStore = ReturnType<typeof useSecrets>;
 /** For a form with secrets: `begin`, `locate` each secret, save the form's object, and `finish`. */
 export function useSecretFields(scope: string) {
   const store = useSecrets(scope);
-  // If saving the owner fails, the next attempt reuses these names.
+  // The names given to new secrets. If saving the form fails, the next attempt reuses them.
   const chosen = useRef(new Map<string, string>());
   const sourceOf = (draft: SecretDraft): SecretSource => draft.source ?? (store.canStore ? "value" : "file");
 

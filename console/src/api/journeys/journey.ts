@@ -1,4 +1,4 @@
-// A version of a journey, read: its stages with their titles and ways. A version never changes, so it is fetched once.
+// Loads and parses published journey versions. A version never changes, so it is fetched once.
 import { useQueries } from "@tanstack/react-query";
 import { useMemo } from "react";
 import { type Journey, type Stage, journeyFrom } from "../../document/model";
@@ -13,7 +13,7 @@ export interface Version {
 
 const keyOf = ({ name, version }: Version) => `${name} ${version}`;
 
-/** Those that are read so far, by name and version. */
+/** Loads up to 50 versions and returns a lookup, which yields undefined until a version has loaded. */
 export function useJourneys(workspace: string, versions: readonly Version[]): (wanted: Version) => Journey | undefined {
   const wanted = useMemo(() => {
     const all = new Map(versions.filter(({ name }) => name !== "").map((version) => [keyOf(version), version]));

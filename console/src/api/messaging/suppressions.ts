@@ -10,7 +10,7 @@ export {
   type TopicChoice,
 } from "../generated/sojourn/v1/suppressions_pb";
 
-/** `key` is the reason in addresses and files. */
+/** `key` identifies the reason in URLs and files. */
 export const reasons = [
   { reason: SuppressionReason.UNSUBSCRIBED, key: "unsubscribed", label: "Unsubscribed" },
   { reason: SuppressionReason.HARD_BOUNCE, key: "hard_bounce", label: "Hard bounce" },
@@ -23,7 +23,7 @@ export const describeReason = (reason: SuppressionReason) => reasons.find((one) 
 export const describeEntry = ({ reason, topic }: { reason: SuppressionReason; topic: string }) =>
   topic ? `Unsubscribed from ${topic}` : describeReason(reason).label;
 
-/** Labels the consent that the server reports. A node that cannot tell reports none, which is not permission. */
+/** Labels a customer's consent. If the node could not determine it, it is shown as unknown, never as given. */
 export function describeConsent(consent: CustomerConsent | undefined) {
   if (!consent) return { label: "Unknown", tone: "warn", icon: "warning" } as const;
   if (consent.phoneOnly) return { label: "Unsubscribed from texts", tone: "warn", icon: "stop" } as const;

@@ -5,9 +5,9 @@ import { titledJourney, withTitles } from "../../document/signal-titles";
 import { call } from "../core/client";
 import { useAnswer } from "../core/read";
 
-/** Returns JSON, so that unchanged titles are an equal value and redraw no canvas. */
+/** Returns a JSON string, so that unchanged titles compare equal and the canvas does not render again. */
 async function readTitles(workspace: string, signal: AbortSignal) {
-  // A canvas does not wait for this service's code.
+  // Imported on demand, so that this service's code does not delay the canvas.
   const { Signals } = await import("../generated/sojourn/v1/signals_pb");
   const { titles } = await call(Signals.method.listTitles, { workspace }, signal);
   return JSON.stringify(titles.map(({ type, title }) => [type, title]));

@@ -1,4 +1,4 @@
-// What signals look like, from those that moved nothing.
+// Summarises unmatched signals, and suggests corrections for misspelt types.
 import type { NoMatchSample, UnmatchedSignal } from "../generated/sojourn/v1/signals_pb";
 
 /** The signal with which the console edits attributes. No journey is expected to match it. */
@@ -12,9 +12,9 @@ export interface TypeRow {
   source: string;
   count: number;
   last: bigint;
-  /** Where customers were when it moved nothing: journey and stage. */
+  /** The journeys and stages that customers were in when the signal failed to match. */
   places: { journey: string; stage: string; count: number }[];
-  /** It concerned nobody. */
+  /** Whether the signals matched no customer. */
   nobody: boolean;
 }
 
@@ -43,7 +43,7 @@ export function byType(unmatched: readonly UnmatchedSignal[], nobody: readonly N
   return [...rows.values()].toSorted((a, b) => b.count - a.count || (a.type < b.type ? -1 : 1));
 }
 
-/** How many letters must change to make one text of the other, as far as that matters here. */
+/** The edit distance between two strings. */
 function distance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, at) => at);
   for (let i = 1; i <= a.length; i += 1) {
@@ -57,7 +57,7 @@ function distance(a: string, b: string): number {
   return row.at(-1) ?? 0;
 }
 
-/** The type that was probably meant: one that journeys name, and that is written almost the same. */
+/** Suggests the type in `named` of which `type` is probably a misspelling. */
 export function meant(type: string, named: readonly string[]): string | undefined {
   if (named.includes(type)) return undefined;
   const small = type.toLowerCase();

@@ -1,4 +1,4 @@
-// Views that people saved under a name, for all who work in a workspace: any page with its filters, order and selection.
+// Saved views: named links to a page with its filters, sorting and selection, shared within a workspace.
 import { type WorkspaceRoute, read, write } from "../../routing";
 import { type View, Views } from "../generated/sojourn/v1/views_pb";
 import { useRead } from "../core/read";
@@ -9,7 +9,7 @@ export const useViewList = (workspace: string) => useRead(Views.method.list, { w
 
 export const useViews = (workspace: string): readonly View[] => useViewList(workspace).data?.views ?? [];
 
-/** The address of a place, as it is saved: behind its workspace. `undefined`: it is none of a workspace. */
+/** A route's URL without its workspace prefix, as a view stores it. Undefined for a page outside any workspace. */
 export function addressOf(place: WorkspaceRoute): string | undefined {
   const prefix = `/w/${encodeURIComponent(place.workspace)}`;
   const address = write(place);

@@ -5,11 +5,11 @@ import style from "./chart.module.css";
 
 export interface Series {
   name: string;
-  /** One for each place, or `null` if there is no value. */
+  /** One value for each position on the horizontal axis, or `null` for a gap. */
   values: readonly (number | null)[];
-  /** The names of its places in tooltips, if they are not those on the axis. */
+  /** Replaces the labels of the horizontal axis in this series' tooltips. */
   places?: readonly string[];
-  /** For each place, whether this series is incomplete there, even if the others are not. */
+  /** Marks the values that are incomplete in this series, even if other series are complete there. */
   partial?: readonly boolean[];
 }
 
@@ -23,9 +23,9 @@ export interface ChartProps {
   words: (value: number) => string;
   /** Formats a value on the axis, if `words` would be too long there. */
   tick?: (value: number) => string | undefined;
-  /** Where the mark of a series at a place leads. */
+  /** The link target of a point or bar. */
   href?: (series: number, at: number) => Route | undefined;
-  /** The incomplete periods: the index of the first one, or a flag for each place. */
+  /** The incomplete periods: the index of the first one, or a flag for each period. */
   partial?: number | readonly boolean[];
 }
 
@@ -34,7 +34,7 @@ export const space = { top: 12, bottom: 28, left: 64 };
 
 export const colourOf = (series: number) => ({ color: `var(--chart-${(series % 5) + 1})` });
 
-/** Whether a place is incomplete in the whole chart, or in the series `of`. */
+/** Whether the period at index `at` is incomplete in the whole chart, or in the series `of`. */
 export const isPartial = ({ partial, series }: ChartProps, at: number, of = -1) =>
   series[of]?.partial?.[at] === true || (typeof partial === "number" ? at >= partial : partial?.[at] === true);
 

@@ -4,7 +4,7 @@ import style from "./chart.module.css";
 
 export type { Series } from "./axes";
 
-/** Moves heights apart, so that texts there can be read, and none below `most`; their order stays. */
+/** Spreads the y positions of labels at least `apart` from each other, keeping their order. None exceeds `most`. */
 export function spread(heights: readonly number[], apart: number, most: number): number[] {
   const order = heights.map((_, index) => index).toSorted((a, b) => (heights[a] ?? 0) - (heights[b] ?? 0));
   const moved = [...heights];

@@ -1,4 +1,5 @@
-// Inputs for forms that edit a document. A text input commits after a pause in typing, and each visit to it is one undo step.
+// Inputs for forms that edit a document. A text input commits after a pause in typing, and all edits between focus and
+// blur form one undo step.
 import { type ComponentProps, type KeyboardEvent, useEffect, useId, useRef, useState } from "react";
 import { type Unit, parseDuration, units } from "../../document/duration";
 import style from "./controls.module.css";

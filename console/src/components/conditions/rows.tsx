@@ -102,7 +102,7 @@ interface ValueProps {
   commit: (value: string, join?: boolean) => void;
 }
 
-/** The example of a list is JSON, which may be cut off. */
+/** Splits a list field's sample value into items. The sample may be truncated JSON, so it cannot simply be parsed. */
 const itemsOf = (example: string) =>
   example.startsWith("[") ? [...new Set(example.match(/(?<=[[,]")[^"\\]+(?="[,\]])/g))] : [example];
 
@@ -168,7 +168,7 @@ function RowFields({ item: row, subject, known, change }: Editing<Row>) {
         onChange={({ target }) => update({ operator: target.value as Operator })}
       >
         {options(true)}
-        {/* The type comes from one recent value, and a number can be a Unix time. */}
+        {/* Other operators stay available: the type is guessed from one value, and a number can be a Unix time. */}
         {type && <optgroup label="For other kinds of value">{options(false)}</optgroup>}
       </select>
       <ValueInput row={row} examples={known.values.get(row.field)} commit={(value, join) => update({ value }, join)} />
@@ -372,7 +372,7 @@ function ExpressionFields({ item: source, ...editing }: Editing<string>) {
 
 interface GroupProps extends Editing<Group> {
   nested?: boolean;
-  /** What the button that adds a row calls it. */
+  /** The word for a row in the label of the Add button. */
   noun?: string;
 }
 

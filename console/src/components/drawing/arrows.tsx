@@ -1,4 +1,4 @@
-// The arrows, in one drawing below the cards.
+// Draws all arrows in one SVG behind the cards.
 import { memo } from "react";
 import style from "./drawing.module.css";
 import { type Card, type Graph, type Row, WIDTH, inlet } from "./graph";
@@ -7,7 +7,7 @@ import type { Chosen, Route } from "./types";
 
 const CORNER = 6;
 
-/** A line along the corners, rounded. */
+/** An SVG path through the points, with rounded corners. */
 export function line(corners: readonly Point[]): string {
   const [first, ...rest] = corners;
   if (!first) return "";
@@ -31,7 +31,7 @@ export function line(corners: readonly Point[]): string {
   return path;
 }
 
-/** The direct way, for what has no place yet. */
+/** A direct curve, for an arrow that the layout has not routed yet. */
 function direct(from: Point, to: Point, vertical: boolean): string {
   const reach = Math.max(40, Math.abs(to.x - from.x) / 2);
   const approach = vertical ? `${to.x} ${to.y - reach}` : `${to.x - reach} ${to.y}`;
@@ -43,7 +43,7 @@ interface Drawn {
   path: string;
   tip: Point;
   lit: boolean;
-  /** Leads to an end that is only drawn while it is chosen. */
+  /** The arrow leads to an end stage that has a card only while it is selected. */
   guest: boolean;
   width: number;
   /** An arrow that leaves the bottom of a card is labelled with the number of its row. */
@@ -56,9 +56,9 @@ interface ArrowsProps {
   chosen?: Chosen;
   /** Highlighted in place of the selection's arrows. */
   route?: Route;
-  /** How wide an arrow is, by its id; else the main path is a little wider. */
+  /** Stroke widths by arrow ID. Without them, the main path is drawn slightly wider. */
   widths?: ReadonlyMap<string, number>;
-  /** An end without a card that was chosen, and where it is drawn now. */
+  /** The temporary card and position of a selected end stage that normally has no card. */
   guest?: { card: Card; at: Point };
 }
 
@@ -110,7 +110,7 @@ function drawn({ graph, layout, chosen, route, widths, guest }: ArrowsProps): Dr
       }
     }
   }
-  // what is lit is on top
+  // Draw highlighted arrows last, so that they are on top.
   return [...list.filter((a) => !a.lit), ...list.filter((a) => a.lit)];
 }
 

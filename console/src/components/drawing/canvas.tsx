@@ -55,7 +55,7 @@ function Inner(props: CanvasProps) {
   // An end stage may have no card, so the test customer is followed to the last stage that has one.
   const followed = route?.stages.findLast((name) => layout?.cards.has(name));
 
-  // another size of the pane shows the same again, until somebody has moved the view
+  // Resizing the pane restores the initial view, until the user pans or zooms.
   const moved = useRef(false);
   const initialView = useEffectEvent((laid: Layout, size: Pane) =>
     first(graph, laid, size, selected?.stage ?? followed),
@@ -77,7 +77,7 @@ function Inner(props: CanvasProps) {
     return new Map(counts.map(([arrow, count]) => [arrow, 1 + (8 * count) / most]));
   }, [show, figures, graph, journey]);
 
-  /** Moves the view as little as it takes to see a card. */
+  /** Pans just far enough to bring a card into view. */
   const reveal = (name: string) => {
     const at = layout?.cards.get(name);
     const card = graph.cards.find((c) => c.stage.name === name);
@@ -149,7 +149,7 @@ function Inner(props: CanvasProps) {
       // In the capture phase, so that a click which opens a form can move the focus there.
       onClickCapture={() => tree.current?.focus({ preventScroll: true })}
     >
-      {/* what is seen is for the pointer; this is the same for the keyboard and for those who hear it */}
+      {/* The canvas is for pointer users. This hidden tree mirrors it for keyboards and screen readers. */}
       <div
         ref={tree}
         className={style.tree}
@@ -204,7 +204,7 @@ function Inner(props: CanvasProps) {
                 onConnectEnd={(_, { fromNode, fromHandle, toNode, isValid, from, to }) => {
                   setDrawing(false);
                   if (!edits || !fromNode || !fromHandle || (toNode && !isValid)) return;
-                  // a click is no arrow
+                  // Treat a very short drag as a click, which creates no transition.
                   if (!toNode && (!from || !to || Math.hypot(to.x - from.x, to.y - from.y) < ROW * 2)) return;
                   const way = fromHandle.id === "new" ? undefined : Number(fromHandle.id);
                   edits.connect({ stage: fromNode.id, ...(way === undefined ? {} : { way }) }, toNode?.id);
@@ -271,7 +271,7 @@ function SpokenStage({
   );
 }
 
-/** Ends, each once, with who reached them. */
+/** Lists the end stages, with the number of customers who reached each. */
 function Ends({ journey, figures, selected, choose, route }: CanvasProps) {
   const ends = journey.stages.filter((s) => s.end !== undefined);
   if (ends.length === 0) return null;

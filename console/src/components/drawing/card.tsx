@@ -14,19 +14,19 @@ import { actionWords, countNames, days, triggers } from "./words";
 export interface CardData extends Record<string, unknown> {
   card: Card;
   figures?: StageFigures;
-  /** There are figures, and none of this stage: it is new. */
+  /** The stage is new: the journey has metrics, but none for this stage. */
   fresh: boolean;
   /** The second line of a card without metrics. */
   role: "First stage" | "Entry stage" | "Stage";
   /** By the position of the action on the card. */
   messages: readonly (MessageCounts | undefined)[];
   counts: ReadonlyMap<number, number>;
-  /** 0 to 1: how much there is of what is shown. */
+  /** The relative size of the displayed metric, from 0 to 1. */
   heat: number;
   show: Show;
   marks: readonly Mark[];
   chosen: boolean;
-  /** The number of the way that is chosen. */
+  /** The number of the selected transition. */
   way?: number;
   href?: string;
   /** The test customer has been here, and left by these transitions. */
@@ -96,7 +96,7 @@ function WayRow({ row, data }: { row: Row; data: CardData }) {
   const count = data.counts.get(way.number);
   const total = data.figures?.entered;
   return (
-    // for the pointer only: the tree of the drawing has the same for the keyboard
+    // For the pointer only: keyboard users select transitions through the canvas's hidden tree.
     // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-static-element-interactions
     <div
       data-way={way.number}
@@ -183,7 +183,9 @@ function ActionRow({
 
 const figureKeys = ["here", "entered", "median", "p90", "overdue", "stalled"] as const;
 
-/** New figures come every few seconds, and are mostly the old ones. */
+/**
+ * Compares cards by value. Metrics are refetched every few seconds but rarely change, so most renders can be skipped.
+ */
 function sameCard({ data: a }: NodeProps<CardNode>, { data: b }: NodeProps<CardNode>): boolean {
   return (
     a.card === b.card &&
@@ -253,7 +255,7 @@ export const CardView = memo(({ id, data }: NodeProps<CardNode>) => {
           ))}
         <span className={style.second}>
           {card.stage.application !== undefined && <b>{card.stage.application} · </b>}
-          {/* There is room for only one of the two. */}
+          {/* There is room for either the warnings or the usual second line. */}
           {warnings.length > 0 && data.show === "customers" ? (
             <span className={style.warn}>{warnings.join(" · ")}</span>
           ) : (

@@ -3,7 +3,7 @@ import { actionKey } from "../../document/actions";
 import type { Figures, MessageCounts } from "./types";
 import { printPlace } from "../../document/place";
 
-/** What `Journeys.Report` counts, as far as it is drawn. */
+/** The fields of the `Journeys.Report` response that the diagram uses. */
 interface Report {
   readonly messages?: readonly (Record<keyof MessageCounts, bigint> &
     Record<"place" | "stage" | "kind" | "label", string>)[];
@@ -67,7 +67,7 @@ function exitsOf({ outcomes = [] }: Report) {
   return counts;
 }
 
-/** `edited`: for a text whose ways may not be those that were counted. */
+/** Converts a report to diagram metrics. Set `edited` for a draft, whose transitions may differ from those counted. */
 export const figuresOf = (report: Report, edited = false): Figures => ({
   messages: (stage, action) => countsOf(report, edited, stage, action),
   entered: new Map(edited ? [] : report.entryCaps?.map(({ place, taken }) => [place, taken])),
@@ -97,7 +97,10 @@ export const figuresOf = (report: Report, edited = false): Figures => ({
   })),
 });
 
-/** How many took a way; undefined: nobody, or nobody knows, because several ways lead there and were not counted apart. */
+/**
+ * How many customers took a transition. Undefined if none did, or if several transitions share its target and were not
+ * counted separately.
+ */
 export function took(stage: Stage, way: Way, figures: Figures | undefined): number | undefined {
   const flow = figures?.flows.find(({ from, to }) => from === stage.name && to === way.to);
   if (!flow) return undefined;

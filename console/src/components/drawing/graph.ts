@@ -1,20 +1,23 @@
-// What is drawn of a journey: cards with rows, and the arrows between them. Sizes are here, so that nothing is measured.
+// Turns a journey into cards and arrows. Their sizes are computed here, so that the DOM need not be measured.
 import { type Action, type Journey, type Stage, type Way, startsOf } from "../../document/model";
 
 export const WIDTH = 288;
 export const HEAD = 52;
 export const ROW = 24;
-/** A further line: of a long label, or the one that says when an action runs. */
+/** The height of an extra line, for a wrapped label or an action's timing. */
 const LINE = 16;
 /** About how many characters fit on a line of an action, and of a transition beside its number and count. */
 const ACTION_LENGTH = 40;
 const WAY_LENGTH = 32;
-/** The counts below a message. */
+/** The height of the counts below a message. */
 const COUNTS = 38;
-/** Further actions are only counted. */
+/** The most action rows on a card. Actions that don't fit are summarised as a count. */
 const MOST_ACTIONS = 6;
 export const END_HEIGHT = 52;
-/** An end with more ways in than this is no card: rows name it. */
+/**
+ * An end stage with more incoming transitions gets no card, unless it has actions or is an entry stage. The
+ * transitions' rows name it instead.
+ */
 const MOST_WAYS_IN = 3;
 
 export interface Row {
@@ -22,7 +25,7 @@ export interface Row {
   /** The middle of the row, from the top of the card. */
   y: number;
   height: number;
-  /** Where it leads is written in the row, not drawn: an end without a card, the stage itself, or one that is missing. */
+  /** Names the target in place of an arrow, if it is an end stage without a card, the same stage, or missing. */
   flag?: { title: string; kind: "end" | "again" | "stay" | "missing" };
 }
 
@@ -41,7 +44,7 @@ export interface Arrow {
   from: string;
   to: string;
   way: Way;
-  /** The first way of its stage that is drawn, as in the text: it is drawn straight. */
+  /** Whether this is its stage's first arrow in source order, which the layout tries to keep straight. */
   main: boolean;
 }
 

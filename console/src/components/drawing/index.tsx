@@ -1,4 +1,4 @@
-// A journey as a drawing with its figures in it, or as a table of the same.
+// Shows a journey and its metrics as a diagram or a table.
 import { lazy, Suspense, useCallback, useState } from "react";
 import { titleOf } from "../../document/labels";
 import type { Entry, Rule } from "../../document/model";

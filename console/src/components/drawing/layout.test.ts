@@ -6,7 +6,7 @@ import { END_HEIGHT, HEAD, ROW, WIDTH, graphOf } from "./graph";
 import { type Layout, adapted, arrange, inRows } from "./layout";
 
 const elk = new ELK();
-/** ELK is large, and CI has other work. */
+/** ELK is slow to load on a busy CI machine. */
 const patient = { timeout: 60_000 };
 const lay = (graph: Parameters<typeof arrange>[1], pane = { width: 1100, height: 640 }) =>
   arrange((g) => elk.layout(g), graph, pane);

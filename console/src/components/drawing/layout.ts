@@ -1,4 +1,4 @@
-// Where the cards and arrows are. Computed by ELK in a worker, never stored: the same text gives the same picture.
+// Positions cards and arrows with ELK, in a worker. Layouts are deterministic, so they are never stored.
 import type { ElkExtendedEdge, ElkNode } from "elkjs/lib/elk-api";
 import { type Graph, WIDTH, inlet, rowOf } from "./graph";
 
@@ -120,7 +120,7 @@ export async function arrange(elk: (graph: ElkNode) => Promise<ElkNode>, graph: 
   return fits(spread) ? spread : attempt(true, { "elk.layered.nodePlacement.strategy": "SIMPLE" });
 }
 
-/** Without ELK: the stages in rows, in the order of the text; arrows go the direct way. */
+/** The fallback without ELK: stages in a grid in source order, joined by direct arrows. */
 export function inRows(graph: Graph, pane: Pane): Layout {
   const [stepX, space] = [WIDTH + GAP, 40];
   const average = graph.cards.reduce((sum, c) => sum + c.height + space, 0) / Math.max(1, graph.cards.length);
@@ -142,7 +142,9 @@ export function inRows(graph: Graph, pane: Pane): Layout {
   };
 }
 
-/** The layout before, for a text that has changed since: what is new is beside where one comes from. */
+/**
+ * Adapts the previous layout to an edited graph. New stages go at the bottom, one column right of their predecessor.
+ */
 export function adapted(graph: Graph, before: Layout): Layout {
   if (before.key === graph.key) return before;
   const cards = new Map<string, Point>();
@@ -174,7 +176,7 @@ export function adapted(graph: Graph, before: Layout): Layout {
       ? graph.cards.find(({ stage }) => stage.name === arrow.from)?.height
       : rowOf(graph.cards, arrow)?.y;
     const [start, end] = [corners?.[0], corners?.at(-1)];
-    // an arrow stays if both its ends are where they were
+    // Keep an arrow's route if neither of its ends has moved.
     if (
       corners &&
       start &&

@@ -1,4 +1,4 @@
-// Where the cards and arrows of a network are, from top to bottom, with a place for the figure of each arrow.
+// Lays out a network's cards and arrows from top to bottom, with room for a label on each arrow.
 import type { ElkNode } from "elkjs/lib/elk-api";
 import { useEffect, useState } from "react";
 import type { Point } from "./layout";
@@ -7,9 +7,9 @@ import { inTurn } from "./worker";
 export const CARD = { width: 216, height: 44 };
 export const FIGURE = { width: 56, height: 16 };
 
-/** Names only: other figures move nothing. */
+/** A network's structure without its metrics, so that new metrics don't change the layout. */
 export interface Shape {
-  /** The same for the same names. */
+  /** Equal for shapes with the same nodes and arrows. */
   key: string;
   nodes: readonly string[];
   arrows: readonly (readonly [from: string, to: string])[];
@@ -78,7 +78,7 @@ export function fromElk({ nodes }: Shape, result: ElkNode): NetworkLayout {
   };
 }
 
-/** Without ELK: in rows, and the arrows go the direct way. */
+/** The fallback without ELK: cards in a grid, joined by direct arrows. */
 export function inRows({ nodes, arrows }: Shape): NetworkLayout {
   const columns = Math.max(1, Math.ceil(Math.sqrt(nodes.length / 2)));
   const [stepX, stepY] = [CARD.width + 80, CARD.height + 70];
@@ -113,7 +113,7 @@ export const layOutNetwork = (shape: Shape, signal: AbortSignal) =>
     signal,
   );
 
-/** The newest layout, with the shape that it is of: while a new one is computed, the old picture stays. */
+/** The latest finished layout and its shape. The previous one is returned while a new one is computed. */
 export function useNetworkLayout(shape: Shape | undefined): LaidNetwork | undefined {
   const [laid, setLaid] = useState<LaidNetwork>();
   useEffect(() => {

@@ -1,4 +1,4 @@
-// Places and how often, or how slowly, one gets from one to another: cards, and arrows with a figure at each.
+// A process map: cards joined by arrows, each labelled with a frequency or a duration.
 import { ReactFlow, ReactFlowProvider, ViewportPortal, useReactFlow } from "@xyflow/react";
 import "@xyflow/react/dist/base.css";
 import {
@@ -26,10 +26,10 @@ export interface NetworkNode {
   name: string;
   title: string;
   figure: string;
-  /** How many begin and end here. */
+  /** How many paths start and end at this node. */
   begins?: string;
   ends?: string;
-  /** A colour, as in styles. */
+  /** A CSS colour. */
   colour: string;
 }
 
@@ -37,7 +37,7 @@ export interface NetworkArrow {
   from: string;
   to: string;
   figure: string;
-  /** 0 to 1: how much there is of what is shown. */
+  /** The relative size of the displayed metric, from 0 to 1. */
   weight: number;
 }
 
@@ -48,13 +48,13 @@ export interface Chosen {
 }
 
 interface NetworkProps {
-  /** What the drawing is of, for those who hear it. */
+  /** The diagram's accessible name. */
   label: string;
   nodes: readonly NetworkNode[];
-  /** From each node the most important first. */
+  /** Each node's outgoing arrows must be sorted with the most important first. */
   arrows: readonly NetworkArrow[];
   chosen?: Chosen;
-  /** The steps of a path, in order: the rest is pale. */
+  /** The steps of a path to highlight, in order. Everything else is dimmed. */
   path?: readonly string[];
   onSelect: (chosen: Chosen | undefined) => void;
   /** Shown below the drawing, beside the zoom buttons. */
@@ -65,7 +65,7 @@ interface NetworkProps {
   onResize: (pane: Pane | undefined) => void;
 }
 
-/** The head of the page stays while the rest is scrolled. */
+/** Room for the page's sticky header when a card is scrolled into view. */
 const ABOVE = 72;
 const none: never[] = [];
 const idOf = (from: string, to: string) => `${from}\n${to}`;
@@ -83,7 +83,7 @@ function first({ shape, layout }: LaidNetwork, { width, height }: Pane) {
   return { x: Math.round(x), y: Math.max(MARGIN, Math.round((height - layout.height) / 2)), zoom: 1 };
 }
 
-/** A line along the corners that ends in a tip. */
+/** A line through the points, with an arrowhead. */
 function Arrow({ corners, width }: { corners: readonly Point[]; width: number }) {
   const [before, end] = [corners.at(-2), corners.at(-1)];
   if (!before || !end) return null;
@@ -125,14 +125,14 @@ function Picture({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelec
         ? [{ ...arrow, ...place, at: place.figure, words: arrow.figure, lit: isLit(from, to) }]
         : [];
     })
-    // what is lit, and then what there is most of, is on top
+    // Draw highlighted arrows on top, and heavier arrows above lighter ones.
     .toSorted((a, b) => Number(a.lit) - Number(b.lit) || a.weight - b.weight);
   const lit = new Set(path ?? (chosen ? [chosen.at, ...drawn.flatMap((a) => (a.lit ? [a.from, a.to] : []))] : []));
   return (
     <div className={style.picture} data-pale={lit.size > 0}>
       <svg width={1} height={1}>
         {drawn.map(({ from, to, weight, corners, lit }) => (
-          // for the pointer only: the tree of the drawing has the same for the keyboard
+          // For the pointer only: keyboard users select arrows through the hidden tree.
           // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-static-element-interactions
           <g
             key={idOf(from, to)}
@@ -153,7 +153,7 @@ function Picture({ laid: { shape, layout }, nodes, arrows, chosen, path, onSelec
         const at = layout.cards.get(name);
         return (
           at && (
-            // as above
+            // For the pointer only: keyboard users select cards through the hidden tree.
             // oxlint-disable-next-line jsx-a11y/click-events-have-key-events, jsx-a11y/no-static-element-interactions
             <div
               key={name}
@@ -211,7 +211,8 @@ function Inner({ label, legend, pending, onResize, ...props }: NetworkProps) {
 
   useScrollThrough(frame, layout?.height);
 
-  // A new picture, or a new width, is shown from its start. The height changes with the filters above, and moves nothing.
+  // Reset the view when the layout or width changes. Ignore the height, which varies with the filters above the
+  // diagram.
   useEffect(() => {
     if (laid && paneWidth)
       void flow.setViewport(first(laid, { width: paneWidth, height: frame.current?.clientHeight ?? 0 }));
@@ -230,7 +231,7 @@ function Inner({ label, legend, pending, onResize, ...props }: NetworkProps) {
   const way = stages.find(({ name }) => name === chosen?.at)?.ways.find(({ to }) => to === chosen?.next)?.number;
   const selected = chosen && { stage: chosen.at, ...(way === undefined ? {} : { way }) };
 
-  /** Moves the view, and then the page, as little as it takes to see a card. */
+  /** Pans the diagram, then scrolls the page, just far enough to bring a card into view. */
   const reveal = (name: string) => {
     const at = layout?.cards.get(name);
     const top = frame.current?.getBoundingClientRect().top;

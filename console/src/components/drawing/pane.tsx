@@ -1,4 +1,4 @@
-// What a drawing that can be moved needs, whatever it shows.
+// Sizing, scrolling and zoom helpers that all pannable diagrams share.
 import { useReactFlow } from "@xyflow/react";
 import { type RefObject, useEffect, useLayoutEffect, useRef, useState } from "react";
 import style from "./controls.module.css";
@@ -40,10 +40,10 @@ export function useScrollThrough(frame: RefObject<HTMLElement | null>, height: n
   }, [frame, flow, height]);
 }
 
-/** The drawing is one stop for Tab: the links of React Flow, which come when they like, are none. */
+/** Keeps the diagram a single tab stop, by removing React Flow's links from the tab order whenever they appear. */
 export function OneStop() {
   const here = useRef<HTMLSpanElement>(null);
-  // before anybody can come by
+  // A layout effect runs before the user can tab to a link.
   useLayoutEffect(() => {
     const flow = here.current?.closest(".react-flow");
     if (!flow) return undefined;
@@ -58,7 +58,7 @@ export function OneStop() {
   return <span ref={here} hidden />;
 }
 
-/** How far a view has to move so that something of this length is within it. */
+/** How far to pan along one axis to bring the range at `start` into a view of `size`. */
 export function into(start: number, length: number, size: number, margin: number): number {
   if (start < margin) return margin - start;
   const over = start + length - (size - margin);
@@ -67,7 +67,7 @@ export function into(start: number, length: number, size: number, margin: number
 
 export type Zoom = "in" | "out" | "full" | "all";
 
-/** For the pointer; the keyboard has keys for the same. */
+/** Zoom buttons for the pointer. Keyboard users have shortcuts instead. */
 export const ZoomButtons = ({ zoom }: { zoom: (how: Zoom) => void }) => (
   <div className={style.zoom} aria-hidden="true">
     <button type="button" tabIndex={-1} title="Zoom out (−)" onClick={() => zoom("out")}>

@@ -1,4 +1,4 @@
-// The same as the drawing, as a table: a row for each stage and way.
+// The table view of a journey diagram, with a row for each stage and transition.
 import type { Stage, Way } from "../../document";
 import { took } from "./figures";
 import { number } from "../../format/numbers";

@@ -1,15 +1,15 @@
-// What a journey is drawn from. The drawing knows no server: a page reads the text with `read` of document/, asks for the
-// figures, and passes both on.
+// The inputs of a journey diagram. The diagram makes no requests: the page parses the text with `read` from document/,
+// fetches the metrics, and passes in both.
 //
 //   const reading = read(text);
 //   if ("journey" in reading)
 //     <Drawing journey={reading.journey} show="customers" figures={figures} selected={at} onSelect={setAt} />
 import type { Action, Journey, Path } from "../../document";
 
-/** What the figures and colours are about. */
+/** The metric that the diagram's numbers and colours show. */
 export type Show = "customers" | "time" | "flow";
 
-/** Figures of one stage; what is not known is left out. Times are in seconds. */
+/** The metrics of one stage. Unknown values are absent, and times are in seconds. */
 export interface StageFigures {
   here?: number;
   entered?: number;
@@ -29,17 +29,19 @@ export interface Figures {
   /** How many have left by an exit rule, by its outcome, which may be blank. */
   exited?: ReadonlyMap<string, number>;
   stages: ReadonlyMap<string, StageFigures>;
-  /** How many went from one stage to another; `ways`: by the place of the way that they took, where that was counted. */
+  /**
+   * Move counts between stages. `ways` splits a count by transition, keyed by its place in the journey, if available.
+   */
   flows: readonly { from: string; to: string; count: number; byHand: number; ways?: ReadonlyMap<string, number> }[];
 }
 
-/** What is chosen: a stage, and one of its ways by its number in the card. */
+/** The selection: a stage, and optionally one of its transitions by its number on the card. */
 export interface Chosen {
   stage: string;
   way?: number;
 }
 
-/** Something to see to, at a stage or at one of its ways. */
+/** An error or warning on a stage or one of its transitions. */
 export interface Mark extends Chosen {
   text: string;
   warning: boolean;
@@ -55,13 +57,13 @@ export interface Route {
   ways: readonly Chosen[];
 }
 
-/** What can be changed in the drawing. Without it, it is only to look at. */
+/** Editing callbacks. Without them, the diagram is read-only. */
 export interface Edits {
-  /** A way was drawn, or an existing one was led elsewhere; without `to`, to a new stage. */
+  /** Called when a new or existing transition is dragged to a stage. An undefined `to` asks for a new stage. */
   connect: (from: Chosen, to: string | undefined) => void;
   /** Opens the form for an action, entry trigger or exit rule that was clicked. */
   reveal: (path: Path) => void;
-  /** A key was pressed that the drawing does not use itself; true if something was done. */
+  /** Receives the keys that the diagram does not use. Returns true if it handled the key. */
   key?: (event: KeyboardEvent) => boolean;
 }
 
@@ -73,18 +75,18 @@ export interface DrawingProps {
   counted?: boolean;
   /** Explains the counts, above the cards. */
   note?: string;
-  /** `table`: the same, a row for each stage and way. */
+  /** `table` shows a row for each stage and transition in place of the diagram. */
   as?: "drawing" | "table";
   selected?: Chosen;
   onSelect?: (chosen: Chosen | undefined) => void;
-  /** Enter, or a double click. */
+  /** Called on Enter or a double click. */
   onOpen?: (chosen: Chosen) => void;
-  /** Where the number of a stage leads: to the customers that it counts. */
+  /** The link from a stage's count to the list of those customers. */
   href?: (stage: string) => string;
   /** Highlighted, and followed as it grows. */
   route?: Route;
   marks?: readonly Mark[];
   edits?: Edits;
-  /** The text cannot be read, and this is what it was before: drawn in grey. */
+  /** Dims the diagram, because the text no longer parses and this is its last valid state. */
   old?: boolean;
 }

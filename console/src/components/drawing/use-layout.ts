@@ -4,18 +4,18 @@ import { type Layout, type Pane, adapted } from "./layout";
 import { laidOut, layOut } from "./worker";
 
 export interface Laid {
-  /** Where everything is; nothing before the first one is computed. */
+  /** Undefined until the first layout has been computed. */
   layout: Layout | undefined;
-  /** No other one is on its way. */
+  /** False while a newer layout is being computed. */
   settled: boolean;
 }
 
 /**
- * The layout of a graph. While a new one is computed, the old one stays, with what is new beside it. Nothing moves while an
- * arrow is being drawn: it would end elsewhere than where it was led.
+ * The layout of a graph. While a new one is computed, the old one is adapted to include new stages. The layout is
+ * frozen while the user drags an arrow (`drawing`), so that the drop target does not move.
  */
 export function useLayout(graph: Graph, now: Pane | undefined, drawing: boolean): Laid {
-  // for the pane as it was at first: another size moves nothing
+  // Keep the pane's initial size, so that resizing does not rearrange the cards.
   const [pane, setPane] = useState(now);
   if (!pane && now) setPane(now);
   const [latest, setLatest] = useState<Layout>();

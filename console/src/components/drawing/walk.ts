@@ -1,7 +1,7 @@
 // Walking through a journey with the arrow keys.
 import type { Chosen } from "./types";
 
-/** A journey, or whatever else has places and numbered ways between them. */
+/** A journey, or any other graph with named nodes and numbered edges. */
 export interface Walked {
   readonly stages: readonly { name: string; ways: readonly { number: number; to: string }[] }[];
 }
@@ -9,8 +9,8 @@ export interface Walked {
 const find = (journey: Walked, chosen: Chosen | undefined) => journey.stages.find((s) => s.name === chosen?.stage);
 
 /**
- * Where a key leads: up and down through the stages as in the text, right along the chosen way or the first one, left to
- * where one came from; with Shift, up and down through the ways of the stage.
+ * The selection after an arrow key. Up and Down step through the stages in source order, or with Shift through the
+ * stage's transitions. Right follows the selected or first transition, and Left goes back.
  */
 export function step(
   journey: Walked,

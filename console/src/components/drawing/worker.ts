@@ -1,13 +1,13 @@
-// ELK in a worker of its own. One layout at a time; who no longer wants one is passed over.
+// Runs ELK in a web worker, one layout at a time. Requests that are aborted while queued are skipped.
 import type ELK from "elkjs/lib/elk-api.js";
 import type { ElkNode } from "elkjs/lib/elk-api";
 import workerUrl from "elkjs/lib/elk-worker.min.js?url";
 import type { Graph } from "./graph";
 import { type Layout, type Pane, arrange, inRows } from "./layout";
 
-/** There are graphs on which ELK never ends. */
+/** The timeout of a layout, in milliseconds. ELK never finishes on some graphs. */
 const PATIENCE = 10_000;
-/** With more cards than this it never is ready in that time: 200 take 20 s. */
+/** Graphs with more cards skip ELK, because it would time out: 200 cards take 20 s. */
 const MOST = 150;
 const KEPT = 30;
 
@@ -22,7 +22,7 @@ export const laidOut = (graph: Graph, pane: Pane): Layout | undefined => known.g
 
 type Work<T> = (elk: (graph: ElkNode) => Promise<ElkNode>) => Promise<T>;
 
-/** Lets ELK work when it is the caller's turn, or nothing if `signal` was aborted before. `otherwise`: it took too long. */
+/** Queues `work`, and uses `otherwise` if it fails or times out. Resolves to undefined if aborted before it starts. */
 export function inTurn<T>(work: Work<T>, otherwise: () => T, signal: AbortSignal): Promise<T | undefined> {
   const mine = turn.then(() => (signal.aborted ? undefined : withPatience(work, otherwise)));
   turn = mine.catch(() => undefined);

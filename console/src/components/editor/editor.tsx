@@ -1,4 +1,4 @@
-// The text of a journey. The editor keeps the document and its one history; everything else is a view of it.
+// The code editor. It owns the document and the only undo history; the other views derive from it.
 import {
   defaultKeymap,
   history,
@@ -27,7 +27,7 @@ import style from "./editor.module.css";
 import { look } from "./look";
 import type { Complete } from "./writing";
 
-/** Something wrong in the text, with what helps. */
+/** An error or warning in the text, with advice on fixing it. */
 export interface Remark extends Span {
   message: string;
   help: string;
@@ -36,11 +36,13 @@ export interface Remark extends Span {
 
 export interface EditorHandle {
   text: () => string;
-  /** One gesture: one step back undoes it, with the one before if they `join`. Its lines are lit for a second. */
+  /**
+   * Applies changes as one undo step, or with `join` as part of the previous one, and briefly highlights their lines.
+   */
   change: (changes: readonly Change[], join?: boolean) => void;
-  /** Puts the cursor to a place and scrolls to it. */
+  /** Moves the cursor to a span and scrolls it into view. */
   reveal: (span: Span, focus?: boolean) => void;
-  /** Marks the lines of what is chosen elsewhere. */
+  /** Highlights the lines of the item that is selected in another view. */
   mark: (span: Span | undefined) => void;
   undo: () => void;
   redo: () => void;
@@ -49,7 +51,7 @@ export interface EditorHandle {
 
 export interface TextState {
   text: string;
-  /** It was changed by a gesture elsewhere, not by writing. */
+  /** The change came from another view, or from undo or redo, and not from typing. */
   gesture: boolean;
   undo: boolean;
   redo: boolean;
@@ -60,7 +62,7 @@ interface EditorProps {
   initial: string;
   label: string;
   onText: (current: TextState) => void;
-  /** The cursor was moved by its user. */
+  /** Called when the user moves the cursor. */
   onCursor: (offset: number) => void;
   remarks: readonly Remark[];
   complete: Complete;
@@ -135,7 +137,7 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
   useEffect(() => {
     const element = host.current;
     if (!element) return undefined;
-    // styles of the editor are made while it runs: in a shadow root they are no inline styles of the page
+    // The content security policy allows the editor's generated styles only in a shadow root.
     const root = element.shadowRoot ?? element.attachShadow({ mode: "open" });
     const editor = new EditorView({
       root,
@@ -159,7 +161,7 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
             if (update.docChanged) {
               calls.current.onText({
                 text: update.state.doc.toString(),
-                // one step back is as discrete as a gesture: what draws the text answers at once
+                // Undo and redo are single edits, unlike typing, so the other views should update without delay.
                 gesture: !own || update.transactions.some((t) => t.isUserEvent("undo") || t.isUserEvent("redo")),
                 undo: undoDepth(update.state) > 0,
                 redo: redoDepth(update.state) > 0,
@@ -172,7 +174,7 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
       }),
     });
     view.current = editor;
-    // loaded once one begins to write
+    // Completion and search are loaded when the editor first gets the focus.
     const help = () =>
       import("./writing").then(
         ({ writing }) => {
@@ -225,7 +227,7 @@ export function Editor({ ref, initial, label, onText, onCursor, remarks, complet
           effects: lit.of(spans),
           annotations: [
             foreign.of(true),
-            // what is composed is always one step
+            // CodeMirror always merges a composition event into the previous undo step.
             ...(join
               ? [Transaction.userEvent.of("input.type.compose")]
               : [isolateHistory.of("full"), Transaction.userEvent.of("input.form")]),

@@ -1,4 +1,4 @@
-// The colours of the text editor: those of the page, which reach into its shadow root.
+// The code editor's theme. It uses the page's CSS variables, which its shadow root inherits.
 import { HighlightStyle, syntaxHighlighting } from "@codemirror/language";
 import { EditorView } from "@codemirror/view";
 import { tags } from "@lezer/highlight";

@@ -1,4 +1,4 @@
-// What helps while one writes: completion, brackets in pairs, finding and replacing.
+// Editing aids: completion, automatic closing brackets, and find and replace.
 import {
   type Completion,
   type CompletionSource,
@@ -38,7 +38,7 @@ export function writing(complete: Complete) {
   };
   return [
     closeBrackets(),
-    // before the editor's own Backspace
+    // Takes precedence over the default Backspace binding, so that both brackets of a pair are deleted.
     Prec.high(keymap.of(closeBracketsKeymap)),
     autocompletion({ override: [source], activateOnTypingDelay: 50 }),
     search(),

@@ -79,7 +79,7 @@ function Workbench({ workspace, saved, text: initial }: Start) {
   const values = isMap(parsed) ? parsed : undefined;
   const when = textOf(values?.["when"]);
   const isBlank = values !== undefined && (when.trim() === "" || isUnfinished(when));
-  // The server takes the name from the text, so another one would save a different audience.
+  // The server takes the audience's ID from the YAML, so changing it there would save a different audience.
   const isRenamed = saved !== undefined && values !== undefined && textOf(values["audience"]) !== saved.name;
   const preview = usePreview(workspace, isBlank || isRenamed ? undefined : text);
   const { current } = preview;

@@ -38,7 +38,7 @@ export function usePreview(workspace: string, text: string | undefined) {
 /** A count as "12", or as "about 1,200" if only some customers were examined. */
 function amount({ nextPageToken, progress }: PreviewAudienceResponse, count: bigint): string {
   if (nextPageToken === "") return number(count);
-  // So few are too small a sample to scale up.
+  // Fewer than 20 matches are too few to extrapolate from.
   return count < 20n
     ? `at least ${number(count)}`
     : `about ${number(Number((Number(count) / progress).toPrecision(2)))}`;

@@ -70,7 +70,7 @@ export function Review({ workspace, choices, back }: { workspace: string; choice
     (one) => one.state === AudienceState.COMPUTING && [content.audience, ...content.exclude].includes(one.name),
   );
   const sample = useSample(workspace, content);
-  // Each visit counts afresh.
+  // `useId` in the key bypasses the cache, so recipients are recounted whenever this step opens.
   const read = useAnswer(
     ["broadcast review", useId(), oncePerAddress],
     (signal) => call(Audiences.method.previewBroadcast, { workspace, content }, signal, countTimeout),

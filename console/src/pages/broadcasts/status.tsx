@@ -53,7 +53,7 @@ export function timeWords({ at, local }: Pick<Content, "at" | "local">, zone: st
   const start = parseDay(date);
   // The command line also accepts a time with an offset.
   if (!start) return at;
-  // Seen from 1970, every date shows its weekday and year.
+  // Passing 1970 as today forces the weekday and year to be shown.
   return `${day(micros(start), 0n)} at ${time}, in ${local ? "each customer’s time zone" : zone}`;
 }
 

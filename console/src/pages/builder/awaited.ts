@@ -10,7 +10,9 @@ import {
 import { type Edit, append, put, together } from "./edits";
 import { newWay, stageOf } from "./gestures";
 
-/** Renames the result of the action whose map is at a path. Conditions follow, unless another action has the old name too. */
+/**
+ * Renames the result of the action at `path`. Conditions are updated too, unless another action shares the old name.
+ */
 export const renameResult =
   (path: Path, from: string, to: string): Edit =>
   (text) => {

@@ -16,7 +16,7 @@ const newSession = (workspace: string, name: string | undefined) => ({
 
 export default function Builder({ place }: { place: BuilderPlace }) {
   const { workspace } = place;
-  // `place.draft` follows the ID of an unpublished journey, so it only counts when a session starts.
+  // `place.draft` changes whenever an unpublished journey's ID is edited, so it is read only when a session starts.
   const [session, setSession] = useState(() => newSession(workspace, place.name ?? place.draft));
   const { name, local } = session;
   const loaded = useAnswer(["draft", session.id], (signal) => openDraft(workspace, name, signal), {
@@ -25,7 +25,7 @@ export default function Builder({ place }: { place: BuilderPlace }) {
   });
   const opened = local ?? loaded.data;
 
-  // An unpublished journey is edited at a URL that can follow its ID; a published one at its own.
+  // The URL names an unpublished journey in `draft` and a published one in `name`. Redirect if it uses the wrong one.
   const misplaced = opened !== undefined && (opened.base === 0) !== (place.name === undefined);
   useEffect(() => {
     if (!misplaced) return;

@@ -1,4 +1,4 @@
-// Duplicate stage.
+// The builder's "Duplicate stage" command.
 import { type Stage, Steps, type Value, add, isMap, itemPaths, plain, read, unfold, valueAt } from "../../document";
 import { actionPaths, kindOf } from "../../document/actions";
 import { freeId, slug } from "../../document/ids";

@@ -126,7 +126,7 @@ export async function storeDraft(workspace: string, slot: Slot, work: Work, base
   const put = async (name: string, expectedRevision: bigint): Promise<Stored> => {
     const request = { workspace, journey: name, ...work, baseVersion, expectedRevision, actor: myName() };
     const { saved, draft } = await change(Journeys.method.putDraft, request);
-    // If it already has this content, the response to an earlier attempt was lost.
+    // If the server's draft already has this content, an earlier attempt succeeded and its response was lost.
     return draft && (saved || same(draft, work)) ? { slot: { name, revision: draft.revision } } : { conflict: draft };
   };
   const id = textOf(valueAt(plain(work.text), ["journey"]));

@@ -27,7 +27,7 @@ export interface Gesture {
   reveal?: Path;
   /** Shown as a toast and announced to screen readers. */
   notice?: string;
-  /** A stage ID changed, so the tests must follow. */
+  /** A stage ID changed, so references to it in the tests must be updated. */
   renamed?: { from: string; to: string };
   /** A stage was duplicated. */
   copied?: { from: string; to: string };
@@ -79,7 +79,7 @@ export const moveItem =
   (path: Path, by: -1 | 1): Edit =>
   (text) => ({ changes: move(text, path, Number(path.at(-1)) + by) });
 
-/** Removes a list item. The last one takes the list's key with it. */
+/** Removes a list item, and the list's key too if it was the only item. */
 export const removeItem =
   (path: Path): Edit =>
   (text) => {

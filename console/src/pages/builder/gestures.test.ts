@@ -30,7 +30,7 @@ const stage = (text: string, name: string) => {
 };
 const ways = (text: string, name: string) => stage(text, name).ways.map((w) => `${w.number} ${w.text} > ${w.to}`);
 
-/** The lines that are no longer there, and those that are new. */
+/** Applies the changes, and returns the new text with the removed and added lines. */
 function changed(text: string, { changes }: { changes: Parameters<typeof apply>[1] }) {
   const after = apply(text, changes);
   const [a, b] = [text.split("\n"), after.split("\n")];

@@ -69,7 +69,7 @@ export function newWay(text: string, from: string, to: string | null = "", trigg
   if (!stage || stage.end !== undefined) return nothing;
   if (stage.split !== undefined) return newGroup(text, stage, to ?? "");
   const list = [...stage.path, "transitions"];
-  // Otherwise stays last.
+  // Insert before any `otherwise` transition, which must stay last.
   const index = Number(stage.ways.find((way) => way.otherwise)?.path.at(-1) ?? itemPaths(plain(text), list).length);
   const transition = withTrigger(to === null ? {} : { to }, trigger);
   return {
@@ -79,7 +79,10 @@ export function newWay(text: string, from: string, to: string | null = "", trigg
   };
 }
 
-/** Adds a condition. In a stage that waits for nothing else, it comes with Otherwise, so that nobody is left behind. */
+/**
+ * Adds a conditional transition. A stage that waits for nothing else also gets `otherwise`, so that no customer gets
+ * stuck.
+ */
 export function newBranch(text: string, stage: Stage): Gesture {
   const waits =
     stage.ways.length > 0 || ["repeat", "remind", "deadline"].some((key) => valueAt(plain(text), [...stage.path, key]));
@@ -144,7 +147,7 @@ export function removeStage(text: string, name: string): Gesture {
   if (!stage) return nothing;
   const ways = stagesOf(text).flatMap((s) => (s.name === name ? [] : s.ways.filter((w) => w.to === name)));
   const { changes } = together(
-    // From the last, so that the paths of the others stay valid.
+    // Work backwards, so that the paths of the remaining transitions stay valid.
     ...ways.toReversed().map((way) => (way.trigger === "split" ? put([...way.path, "to"], "") : withoutWay(way))),
     (now) => (journeyOf(now)?.goal?.stage === name ? put(["goal"], undefined)(now) : nothing),
     (now) => ({ changes: remove(now, stage.path) }),
@@ -269,7 +272,7 @@ export function withTrigger(transition: Value | undefined, kind: TriggerKind): V
     ...rest
   } = isMap(transition) ? transition : {};
   const signals = [on, all, sequence, absent, idle].flatMap(signalsOf);
-  // Beside `absent`, `after` is a signal type.
+  // In an `absent` trigger, `after` names a signal type and not a duration.
   const wait = within ?? period ?? (absent === undefined ? after : undefined) ?? "";
   const kept = (values: { [key: string]: Value | undefined }) =>
     Object.fromEntries(Object.entries(values).filter(([, value]) => textOf(value) !== "")) as ValueMap;

@@ -22,7 +22,7 @@ const PLACE = String.raw`signal\.data\.place\.startsWith\("stage/([^/"]+)/"\)`;
 /** Matches what `ofStages` writes: a stage's current ID, then the IDs under which it was published. */
 const PLACES = new RegExp(String.raw`(?<=^|\s)\(${PLACE}(?: \|\| ${PLACE})+\)|${PLACE}`, "g");
 
-/** Changes the IDs under which a filter knows a stage. */
+/** Rewrites the stage IDs in each part of a filter that names `stage`. `change` receives that part's other IDs. */
 const withIds = (filter: string, stage: string, change: (others: string[]) => string[]) =>
   filter.replaceAll(PLACES, (part) => {
     const ids = Array.from(part.matchAll(new RegExp(PLACE, "g")), (match) => match[1] ?? "");
@@ -40,7 +40,10 @@ function waitsForEmail(value: Value | undefined): boolean {
   return types.length > 0 && types.every(isEngagement);
 }
 
-/** Extends an edit of a transition: a new wait gets a filter for the stage's email, or else the journey's, and loses it again with its signal. */
+/**
+ * Wraps an edit of a transition. A new wait for an open or click gets a filter for the stage's email, or else for the
+ * journey's emails. The filter is removed again when the wait changes to another signal.
+ */
 export const withOwnEmail =
   (edit: Edit, journey: Journey, stage: Stage, transition: Path): Edit =>
   (text) => {
@@ -57,7 +60,7 @@ export const withOwnEmail =
         const [was, is] = [before, after].map((all) => all.includes(String(path)));
         if (was && !is && withIds(textOf(filter), stage.name, () => [stage.name]) === where)
           return put([...path, "where"], undefined);
-        // Steps that have only moved are not new.
+        // Reordering steps changes their paths, but must not add filters to them.
         const isNew =
           is &&
           !was &&

@@ -58,7 +58,7 @@ export function withTrial(text: string, journey: Value, start = new Date()): str
 export const withoutTrial = (text: string, trial: number): string =>
   (trialsOf(text) ?? []).length < 2 ? "" : apply(text, remove(text, ["tests", trial]));
 
-/** Chooses a test customer's group in a split. Without one, the group is drawn. */
+/** Sets a test customer's group in a split. Without one, the split assigns the group as usual. */
 export function withGroup(text: string, trial: number, split: string, group: string | undefined): string {
   const { [split]: _old, ...others } = trialsOf(text)?.[trial]?.groups ?? {};
   const groups = group === undefined ? others : { ...others, [split]: group };
@@ -68,7 +68,7 @@ export function withGroup(text: string, trial: number, split: string, group: str
 
 export function withStep(text: string, trial: number, step: Step): string {
   const count = trialsOf(text)?.[trial]?.steps.length ?? 0;
-  // an empty list is written on one line, and would keep its steps there
+  // Replace `[]` instead of adding to it, or all steps would be written on that one line.
   return count === 0
     ? apply(text, set(text, ["tests", trial, "steps"], [step]))
     : apply(text, add(text, ["tests", trial, "steps"], count, step));
@@ -100,7 +100,10 @@ export function withoutStep(text: string, trial: number, step: number): string {
   );
 }
 
-/** Each step expects what it found: `found` is the same file with that written into it. */
+/**
+ * Accepts a test's actual results: copies each step's `expect` from `found`, a copy of the file with the results filled
+ * in.
+ */
 export function expecting(text: string, found: string, trial: number): string {
   const steps = trialsOf(found)?.[trial]?.steps ?? [];
   const edits = new Steps(text);
@@ -117,7 +120,7 @@ const units = [
   ["s", 1n],
 ] as const;
 
-/** A span as journeys write it, `1d12h`, from microseconds: never shorter than it was. */
+/** Formats microseconds as a journey duration such as `1d12h`, rounded up to whole seconds. */
 export function written(micros: bigint): string {
   let left = (micros + 999_999n) / 1_000_000n;
   let text = "";

@@ -1,4 +1,4 @@
-// Runs the tests of a draft, and says in two words how they went.
+// Runs a draft's tests, and summarises the result in a badge.
 import { useEffect, useState } from "react";
 import { Tag } from "../../components";
 import { many } from "../../format/numbers";
@@ -9,11 +9,11 @@ export interface Tried {
   /** The test file that was run. */
   tests: string;
   response?: TryResponse;
-  /** Why it could not be run. */
+  /** Why the tests could not be run. */
   failed?: string;
 }
 
-/** Runs the tests 300 ms after the last change of them or of the journey; only the newest answer counts. */
+/** Runs the tests 300 ms after the last edit to them or to the journey. Outdated responses are ignored. */
 export function useTried(workspace: string, text: string, tests: string): Tried | undefined {
   const [tried, setTried] = useState<Tried>();
   const some = tests.trim() !== "";
@@ -38,7 +38,7 @@ export function useTried(workspace: string, text: string, tests: string): Tried 
 
 export const failuresOf = ({ steps }: TriedTest) => steps.reduce((sum, { failures }) => sum + failures.length, 0);
 
-/** "6 tests pass", "1 of 6 tests fails": of those that expect something. */
+/** "6 tests pass" or "1 of 6 tests fails". Only tests with an `expect` are counted. */
 export function TriedTag({ tried }: { tried: Tried | undefined }) {
   const { response, tests = "" } = tried ?? {};
   const all = trialsOf(tests)?.filter(({ steps }) => steps.some(({ expect }) => expect !== undefined)).length ?? 0;

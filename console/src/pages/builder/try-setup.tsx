@@ -9,7 +9,7 @@ import style from "./try.module.css";
 interface Props {
   journey: Journey;
   trial: Trial;
-  /** As the server read it; undefined until the test has run. */
+  /** The start time as the server parsed it; undefined until the test has run. */
   start: bigint | undefined;
   setStart: (start: Date) => void;
   choose: (split: string, group: string | undefined) => void;

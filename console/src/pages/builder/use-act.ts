@@ -1,4 +1,4 @@
-// Applies a gesture to the text, and then to everything that follows the text: tests, selection and announcements.
+// Applies a user's edit to the text, then updates the tests and the selection, and announces the change.
 import { type Dispatch, type RefObject, type SetStateAction, useCallback } from "react";
 import { announce } from "../../components";
 import type { EditorHandle } from "../../components/editor";

@@ -35,7 +35,7 @@ export interface Autosave {
 }
 
 const PAUSE = 1_000;
-/** Constant editing is still saved this often. */
+/** The longest delay before a save while the user keeps editing, in milliseconds. */
 const LONGEST_PAUSE = 5_000;
 const RETRY = 10_000;
 
@@ -50,7 +50,7 @@ export function useAutosave(workspace: string, session: string, opened: OpenedDr
   const [name, setName] = useState(opened.name);
   const [confirmed, setConfirmed] = useState<Work>(opened);
   const [base, setBase] = useState({ version: opened.base, work: opened.before });
-  // The state of the saving itself, which outlives a render and even the page.
+  // Kept in a ref, because a save can finish after later renders, or after the builder has unmounted.
   const live = useRef({
     base,
     work,

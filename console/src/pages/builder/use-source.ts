@@ -5,7 +5,7 @@ import type { TextState } from "../../components/editor";
 
 export function useSource(initial: string) {
   const [state, setState] = useState<TextState>({ text: initial, gesture: false, undo: false, redo: false });
-  // While somebody types code the canvas may lag behind; after a gesture it updates at once.
+  // The canvas may lag behind typing in the code editor, but other edits must show immediately.
   const deferred = useDeferredValue(state.text);
   const shown = state.gesture ? state.text : deferred;
   const reading = useMemo(() => read(shown), [shown]);

@@ -8,7 +8,7 @@ import { routeOf } from "./try-route";
 import { type BuilderPlace, updatePlace } from "./use-selection";
 
 export function useTestPanel(place: BuilderPlace, { text, tests }: Work, value: Value, journey: Journey | undefined) {
-  // Without any tests, the test panel starts with a customer who is saved from the first step on.
+  // If there are no tests, show a temporary test customer, who is saved once the user adds a step.
   const testing = place.try !== undefined;
   const [testStart, setTestStart] = useState(() => new Date());
   const trials = testing && tests.trim() === "" ? withTrial("", value, testStart) : tests;

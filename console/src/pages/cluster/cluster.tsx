@@ -1,4 +1,4 @@
-// Nodes, shards, and changes: problems first, each with what to do.
+// The cluster page: problems with advice first, then nodes, shards and layout changes.
 import { useState } from "react";
 import { go, type WorkspaceRoute } from "../../routing";
 import {

@@ -1,4 +1,4 @@
-// A change of the cluster: first what it would do, then exactly that.
+// Previews a change to the cluster's layout, and applies it on confirmation.
 import { useState } from "react";
 import { Choice, Decision, SelectField, Shown, useWho } from "../../components";
 import { list, many, number } from "../../format/numbers";
@@ -28,13 +28,13 @@ const words: Record<Deed, { verb: string; does: string }> = {
 
 export const deedWords = (deed: Deed) => words[deed].verb;
 
-/** What makes sense for a node as it is. */
+/** The operations available for a node in its current state. */
 export function deedsFor(node: NodeStatus): Deed[] {
   if (node.info?.state === NodeState.DRAINING) return node.replicas === 0 ? ["activate", "remove"] : ["activate"];
   return node.reachable ? ["drain"] : ["remove", "drain"];
 }
 
-// A node that runs and holds replicas is not removed: it is drained first.
+// `removeUnused` refuses a running node that still holds replicas. Such a node must be drained first.
 const cases = { drain: "drain", activate: "activate", remove: "removeUnused" } as const;
 const wishOf = (deed: Deed, node: bigint) => (deed === "balance" ? [] : [{ wish: { case: cases[deed], value: node } }]);
 
@@ -82,7 +82,7 @@ export function PlanChange({ status, deed: first, node: wanted, close }: PlanPro
   const plan = useRead(Cluster.method.plan, { wishes }, { every: false });
   const verb = deed === "balance" ? "Balance the cluster" : `${words[deed].verb} ${nodeName(status, node)}`;
   const nothing = plan.data?.layout === 0n;
-  // What was shown is done, or it is refused: the layout must still be the one that was planned for.
+  // Pin the layout version, so that the server refuses the change if the previewed plan is out of date.
   const [layout] = useState(status.layout);
   const act = () =>
     change(Cluster.method.apply, { wishes, actor: who.actor(), reason: who.reason, expectedLayout: layout }).finally(

@@ -1,4 +1,4 @@
-// Where the shards are: a row for each node, a column for each shard. One stop for Tab; arrow keys inside.
+// The shard placement grid: a row per node and a column per shard. It is one tab stop, navigated with the arrow keys.
 import { type KeyboardEvent, useState } from "react";
 import { Button, Decision, Panel, Quiet, Tag, type Tone, useWho } from "../../components";
 import { many, number } from "../../format/numbers";
@@ -64,7 +64,7 @@ export function Shards({ status, chosen, choose }: ShardsProps) {
       flush
     >
       <div className={style.map}>
-        {/* The keys are those of the buttons inside. */}
+        {/* The table only handles key events that bubble up from its buttons. */}
         {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-element-interactions */}
         <table onKeyDown={walk}>
           <thead>

@@ -1,4 +1,4 @@
-// What is done by hand: to one execution, or to several, one after the other.
+// Dialogs for manual operations on one or more executions.
 import { type ReactNode, useState } from "react";
 import type { Journey } from "../../document";
 import { change, type Execution, Executions, type FailedInfo, refreshAll, Status } from "../../api";
@@ -14,7 +14,7 @@ export type Deed = "move" | "hold" | "resume" | "stop" | "clear";
 interface Props {
   workspace: string;
   executions: readonly Execution[];
-  /** The version that they run, where it is one and the same. */
+  /** The executions' journey version, if they all share one. */
   journey: Journey | undefined;
   close: () => void;
 }
@@ -28,7 +28,7 @@ function useCommands(executions: readonly Execution[], run: (execution: Executio
   return { results, act: () => act().finally(refreshAll) };
 }
 
-/** What every command has: which execution, in which visit it was seen, who and why. */
+/** The fields common to all commands: the execution, the stage visit that the user saw, the actor and the reason. */
 const commandOf = (workspace: string, execution: Execution, id: string, actor: string, reason: string) => ({
   execution: { workspace, id: execution.id },
   id,
@@ -164,7 +164,7 @@ export function ByHand({ deed, ...props }: Props & { deed: Deed }) {
   return deed === "move" ? <Move {...props} /> : <Simple {...props} deed={deed} />;
 }
 
-/** Which deeds make sense for an execution as it is. */
+/** The operations available for an execution in its current status. */
 export const deedsFor = (execution: Execution): Deed[] =>
   execution.status === Status.HELD
     ? ["resume", "move", "stop"]
@@ -196,7 +196,7 @@ export function Settle({
   // An action that could not be rendered was never sent, so no receiver has seen its key.
   const wasSent = action.attempts > 0;
   const { act } = useCommands([execution], (_, id) => {
-    // The action is named; in which stage the execution is by now is of no concern.
+    // The request identifies the action by number, so it is valid even if the execution has since changed stage.
     const reason = who.reason || "retried from the console";
     const command = { ...commandOf(workspace, execution, id, who.actor(), reason), expectedVisit: undefined };
     const request = { command, action: action.number };

@@ -1,4 +1,4 @@
-// One customer over all journeys and applications.
+// A customer's page, covering all journeys and applications.
 import { useCallback, useMemo, useState } from "react";
 import { go, type Identifier, Link, type WorkspaceRoute } from "../../routing";
 import { Empty, Page, Panel, Quiet, Time, ErrorBox, Waiting } from "../../components";
@@ -19,12 +19,12 @@ import { PersonalData } from "./privacy";
 import { TimelineView, useTimeline } from "./timelineview";
 import { ExecutionCard } from "./whyview";
 
-/** Executions that are shown in full. */
+/** The most executions that are shown in full. */
 const open = 3;
 
 const textOf = ({ name, value }: Identifier) => `${name}=${value}`;
 
-/** Those that go on first, then the newest. */
+/** Sorts executions in progress before ended ones, and each group newest first. */
 const inOrder = (runs: readonly CustomerRun[]) =>
   runs.toSorted(
     (a, b) => Number(a.endedAt !== undefined) - Number(b.endedAt !== undefined) || (a.startedAt < b.startedAt ? 1 : -1),

@@ -19,7 +19,7 @@ const filterTitles: Partial<Record<FilterKey, string>> = {
 
 export const flagKeys: readonly FilterKey[] = ["incident", "overdue", "stalled"];
 
-/** Keys that the form offers, with the values that make sense. */
+/** The filter keys that the form offers, each with its possible values. */
 export function useOffers(workspace: string, filter: Filter) {
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys;
   const name = filter.journey?.length === 1 ? filter.journey[0] : undefined;
@@ -88,7 +88,7 @@ export function useOffers(workspace: string, filter: Filter) {
   };
 }
 
-/** An expression as in a journey. */
+/** An input for a filter condition in the journey expression language. */
 function Condition({ add, close }: { add: (text: string) => void; close: () => void }) {
   const [text, setText] = useState("");
   return (
@@ -100,7 +100,7 @@ function Condition({ add, close }: { add: (text: string) => void; close: () => v
       }}
     >
       <input
-        // it was asked for
+        // The user has just opened this input, so it should take the focus.
         // oxlint-disable-next-line jsx-a11y/no-autofocus
         autoFocus
         aria-label="Condition"
@@ -182,7 +182,7 @@ export function Filters({
   );
 }
 
-/** What the removal of one part of the filter would bring. */
+/** Offers to remove one part of the filter, and shows how many records would match without it. */
 function Without({
   workspace,
   filter,

@@ -38,7 +38,7 @@ function Unlink({ workspace, customer, link: { identifier }, links, close }: Unl
   const others = dependents(links, text);
   const unlink = async () => {
     await change(Linking.method.unlink, { workspace, identifier, id, actor: who.actor(), reason: who.reason });
-    // The page may have been opened by the identifier that has just left.
+    // The URL may name the identifier that was just unlinked, so switch to one that the customer keeps.
     go({ page: "customer", customer: { name: customer.name, value: customer.value } }, true);
     void refreshAll();
   };

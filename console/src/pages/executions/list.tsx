@@ -1,4 +1,4 @@
-// Executions by a filter, sorted, and what can be done with several of them.
+// The list of executions, with filters, sorting and bulk operations.
 import { useCallback, useMemo, useState } from "react";
 import { type Filter, filterKeys, go, Link, type Order } from "../../routing";
 import {
@@ -28,7 +28,7 @@ import { periodFlags } from "./periods";
 import { savedExecutions } from "./saved";
 import { recordColumns } from "./columns";
 
-/** How many are fetched: more when the end of those before comes into sight. */
+/** Successive row limits. Scrolling to the end of the list advances to the next one. */
 const steps = [200, 1_000, 3_000, 10_000] as const;
 
 const orderWords: Record<Order, [oldest: string, newest: string]> = {
@@ -74,7 +74,7 @@ export default function ExecutionsPage({ place }: { place: ExecutionsPlace }) {
   const read = useAnswer(
     ["executions", workspace, wanted, most],
     (signal) => listExecutions(workspace, filter, most, { order, newest }, signal),
-    // Fetching thousands takes the server some work.
+    // Poll long lists less often, because they are expensive for the server.
     { every: most > 1_000 ? 30_000 : 5_000, keep: 3 },
   );
   const count = useCount(workspace, filter, { every: most > 1_000 ? 30_000 : 5_000 }).data;

@@ -1,4 +1,4 @@
-// The timeline: newest first, by day; each entry opens and shows all that is behind it.
+// The timeline: newest first, grouped by day. Each entry expands to show its details.
 import { useState } from "react";
 import { type Identifier, type Kind, kinds } from "../../routing";
 import { AsCommand, Button, Check, Choice, Empty, Icon, type IconName, Panel, Shown, Time } from "../../components";
@@ -26,7 +26,7 @@ import { daysOf, type Effect, type Item, itemsOf, type Run } from "../../api/exe
 import { plainItemsOf } from "../../api/executions/timeline-plain";
 import style from "./executions.module.css";
 
-/** How many entries are fetched: more when older ones are asked for. */
+/** Successive entry limits. Asking for older entries advances to the next one. */
 const steps = [100, 500, 2_000, 10_000] as const;
 const page = 1_000;
 
@@ -41,12 +41,12 @@ const kindsOf: Record<Kind, TimelineKind[]> = {
 export interface Timeline {
   /** The oldest first. */
   entries: TimelineEntry[];
-  /** There are older ones. */
+  /** Whether older entries exist. */
   more: boolean;
 }
 
 export interface TimelineRead extends Read<Timeline> {
-  /** Fetches older ones; without it there are none that this page would fetch. */
+  /** Fetches older entries. Absent if there are none, or the highest limit has been reached. */
   older?: () => void;
 }
 
@@ -242,13 +242,13 @@ interface Props {
   /** The customer whose message records complete the lines about emails. */
   customer?: Identifier;
   read: TimelineRead;
-  /** The versions of the journeys that it tells of, as far as they are known. */
+  /** The known journey versions that the entries refer to. */
   versions: readonly Version[];
   kind: Kind;
   choose: (kind: Kind) => void;
-  /** Several journeys: each effect names its own. */
+  /** The timeline covers several journeys, so each effect names its journey. */
   several?: boolean;
-  /** Only what passes. */
+  /** Shows only the items for which this returns true. */
   only?: (item: Item) => boolean;
   command: string;
 }

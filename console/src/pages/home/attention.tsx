@@ -171,7 +171,7 @@ function useIssues(workspace: string, delivery: Delivery | undefined): Issue[] |
       detail: [...unmatchedTypes].slice(0, 3).join(", "),
     });
   }
-  // "No issues" has to wait for the counts.
+  // Don't report "No issues" until the counts and alerts have loaded.
   if (issues.length === 0 && !(incidents && stalled && (alerts.data ?? alerts.error))) return undefined;
   return issues.length > 0
     ? issues

@@ -19,7 +19,7 @@ export interface Count {
   atLeast?: boolean;
 }
 
-/** The journeys that a number counts. A total names them only if it has to leave out a broadcast. */
+/** The journey filter for a count's link. For a total it is empty, unless broadcasts have to be excluded. */
 export function countedJourneys(periods: readonly ({ journeys: object } | undefined)[], journey?: string): string[] {
   if (journey !== undefined) return [journey];
   const all = new Set(periods.flatMap((period) => Object.keys(period?.journeys ?? {})));
@@ -38,7 +38,7 @@ export function recordsIn(span: string, measure: Measure, journeys: string[]): R
   return { page: "executions", filter, order, newest: order !== "due" || undefined };
 }
 
-/** `what` tells those who cannot see the layout what is counted. */
+/** A count that links to its records. `what` describes it for screen readers. */
 export function CountLink({ count, what }: { count: Count | undefined; what: string }) {
   if (!count) return "…";
   const text = `${number(count.value)}${count.atLeast ? "+" : ""}`;

@@ -24,12 +24,12 @@ const measures = [
   { measure: "converted", name: "Converted", colour: "var(--converted)" },
 ] as const;
 
-/** A third line would hide these two. */
+/** Exits are not charted, because their line would obscure entries and conversions. */
 const charted = measures.filter(({ measure }) => measure !== "exited");
 
 type Measure = (typeof measures)[number]["measure"];
 
-/** False in time zones such as India's, because the server counts by UTC hour. */
+/** Whether a boundary is at local midnight. The server counts by UTC hour, so it never is in zones such as India's. */
 const isMidnight = (at: bigint) => parseDay(dayKey(at))?.getTime() === toDate(at).getTime();
 
 function countOf(all: Daily, period: DailyPeriod | undefined, measure: Measure, journey?: string): Count | undefined {

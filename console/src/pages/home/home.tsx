@@ -36,7 +36,7 @@ import { EmailPanel, useDelivery } from "./email";
 import style from "./home.module.css";
 import { comparison, useWeeks, weekColumns, WeekFigures, weekLabel } from "./week";
 
-// The first load does not wait for these.
+// Loaded lazily, so that these panels don't delay the first render.
 const Attention = lazy(() => import("./attention"));
 const Checklist = lazy(() => import("./checklist"));
 const PathsThisWeek = lazy(() => import("./week-paths"));

@@ -15,7 +15,7 @@ import { PutDocument } from "./put-document";
 import { PutForm } from "./put-form";
 import { PutKey } from "./put-key";
 
-/** A hook's page shows its secret URL. */
+/** Links to the hook only for users with `signals.define`, because its page shows its secret URL. */
 const Name = ({ name }: { name: string }) =>
   useCan("signals.define") ? <Link to={{ page: "hooks", at: name }}>{name}</Link> : name;
 

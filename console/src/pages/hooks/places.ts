@@ -1,11 +1,11 @@
-// Places in a body, as JSON pointers (RFC 6901): those that an example has, and what is there.
+// Lists and resolves JSON pointers (RFC 6901) in a sample payload.
 
-/** Enough to choose from. */
+/** The most pointers to suggest. */
 const most = 200;
 
 const part = (key: string) => key.replaceAll("~", "~0").replaceAll("/", "~1");
 
-/** All places of an example, those of values and of what holds them. */
+/** The pointers in a sample payload, including those of objects and arrays. */
 export function placesOf(example: unknown): string[] {
   const places: string[] = [];
   const open: (readonly [place: string, value: unknown])[] = [["", example]];
@@ -18,7 +18,7 @@ export function placesOf(example: unknown): string[] {
   return places;
 }
 
-/** What an example has at a place; `undefined`: nothing. */
+/** The value at a pointer, or undefined if there is none. */
 export function valueAt(example: unknown, place: string): unknown {
   if (place === "") return example;
   if (!place.startsWith("/")) return undefined;

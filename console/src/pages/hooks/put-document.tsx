@@ -18,7 +18,7 @@ customer:
   email: item.email
 `;
 
-/** Events of a sample that are shown. */
+/** The most events to preview from a sample. */
 const shownEvents = 10;
 
 /** Reads lines such as `X-Topic: orders/paid`. */

@@ -1,4 +1,4 @@
-// Makes or changes a hook: what its signals are, and where a body says it.
+// Creates or edits a hook that maps the fields of a payload to a signal.
 import { useId, useState } from "react";
 import { go, type Identifier } from "../../routing";
 import { Button, Check, Choice, Decision, IconButton, Notice, TextArea, TextField, useWho } from "../../components";
@@ -11,7 +11,7 @@ import { listOf, NameField, nameNeeds } from "./fields";
 import style from "./hooks.module.css";
 import { placesOf, valueAt } from "./places";
 
-/** An example of what is sent, and the id of the list of its places. */
+/** A sample payload, and the ID of the `<datalist>` that suggests its JSON pointers. */
 interface Example {
   body: unknown;
   list: string;
@@ -52,7 +52,7 @@ interface PairsProps {
   set: (pairs: Identifier[]) => void;
 }
 
-/** Names, each with its place in the body. */
+/** Editable rows that each map a name to a JSON pointer into the payload. */
 function Pairs({ title, name, place, example, pairs, set }: PairsProps) {
   const put = (at: number, next: Partial<Identifier>) =>
     set(pairs.map((pair, number) => (number === at ? { ...pair, ...next } : pair)));
@@ -60,7 +60,7 @@ function Pairs({ title, name, place, example, pairs, set }: PairsProps) {
     <fieldset className={style.pairs}>
       <legend>{title}</legend>
       {pairs.map((pair, at) => (
-        // they have no identity of their own
+        // Rows have no identity other than their position.
         // oxlint-disable-next-line react/no-array-index-key
         <div key={at}>
           <TextField label="Name" placeholder={name} {...bind(pair.name, (next) => put(at, { name: next }))} />
@@ -107,7 +107,7 @@ interface PutProps {
   hook?: Hook;
   /** Names that other hooks have. */
   taken?: readonly string[];
-  /** What arrived last, as an example. */
+  /** The latest payload, as a sample. */
   last: string;
   close: () => void;
 }
@@ -135,7 +135,7 @@ export function PutHook({ workspace, hook, taken = [], last, close }: PutProps) 
   const secrets = useSecretFields(workspace);
   const [secret, setSecret] = useState(draftOf(hook?.check?.secretEnv, hook?.check?.secretFile));
   const [rate, setRate] = useState(hook?.rate ? String(hook.rate) : "");
-  // as it was: it does not close while somebody empties a field
+  // Computed once, so that the extra options don't collapse when the user clears a field.
   const [hasMore] = useState(attributes.length > 0 || places.dataAt + places.idAt + places.timeAt + idParts !== "");
   const payload = read(text);
   const events = each === undefined ? payload : valueAt(payload, each.trim());

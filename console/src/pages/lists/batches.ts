@@ -16,7 +16,7 @@ export type Campaign = Pick<
   "workspace" | "journey" | "type" | "data" | "again"
 >;
 
-/** A row, and the server's latest word on it. Rows that the file's reader rejected have none. */
+/** A row and its latest result from the server. Rows that were rejected during parsing have no result. */
 export interface Person {
   row: AudienceRow;
   result?: Enrolment;
@@ -66,7 +66,7 @@ export async function submit(campaign: Campaign, batch: readonly Person[], dryRu
       const undecided: Person[] = [];
       for (const [index, person] of waiting.entries()) {
         const result = results[index];
-        // After a lost response, "already enrolled" is the work of the earlier attempt.
+        // On a retry, assume that "already enrolled" means an earlier attempt succeeded and its response was lost.
         const wasOurs = !dryRun && attempt > 1 && result?.status === EnrolmentStatus.ALREADY_ENROLLED;
         if (result?.status === EnrolmentStatus.RETRY && attempt < attempts) undecided.push(person);
         else decided.push(wasOurs ? person : { row: person.row, result });

@@ -17,7 +17,7 @@ type Request = FileRequest & { workspace: string };
 interface State {
   phase: "checking" | "review" | "importing" | "stopped" | "finished";
   contacts: Contact[];
-  /** The rows that this phase has been through. */
+  /** The number of rows processed in this phase. */
   done: number;
   error?: ApiError;
 }

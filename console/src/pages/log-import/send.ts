@@ -90,7 +90,7 @@ async function sendSignals(workspace: string, signals: Signal[], totals: Totals)
       for (const [index, signal] of waiting.entries()) {
         const result = results[index]?.result;
         if (result?.case === "receipt") {
-          // After a lost response, a duplicate is the work of the earlier attempt.
+          // On a retry, count a duplicate as imported: an earlier attempt may have succeeded and lost its response.
           sum[result.value.duplicate && attempt === 1 ? "duplicates" : "imported"] += 1;
         } else if (result?.case === "error" && result.value.code === Code.InvalidArgument) {
           sum.refused += 1;

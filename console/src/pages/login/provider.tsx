@@ -6,7 +6,7 @@ import { type ApiError, Failed, refusal } from "../../format/api-error";
 import { Card, Refusal } from "./card";
 import style from "./login.module.css";
 
-/** What this tab remembers while it is at the provider. */
+/** The state kept in session storage while the tab visits the login provider. */
 interface Pending {
   secret: string;
   returnTo: string;

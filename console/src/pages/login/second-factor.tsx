@@ -36,7 +36,8 @@ export function usePasswordLogin({ email, send, returnTo, resume }: Options) {
       return setAsked({ generated: await change(Logins.method.generateKey, { email }), returnTo });
     }
     if (response.recoveryCodes.length > 0) {
-      // At any other address, the console would replace the codes as soon as it noticed the session.
+      // Switch to /login. At any other URL, the console would replace the recovery codes as soon as it noticed the
+      // session.
       if (resume) history.replaceState(null, "", "/login");
       setRecoveryCodes(response.recoveryCodes);
     } else if (resume) {

@@ -1,9 +1,9 @@
-// The customers behind a number.
+// Links from a number to the list of the customers that it counts.
 import type { ReactNode } from "react";
 import { type Condition, Link, type WorkspaceRoute } from "../../routing";
 import type { ViewProps } from "./view";
 
-/** The customers of these paths who also fulfil a condition: as many as the number that has it. */
+/** The route that lists the customers of the current paths who also meet the conditions in `of`. */
 export function customersBehind(
   place: ViewProps["place"],
   of: Condition | readonly (Condition | string)[],

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { choose, type Log, rank } from "./choose";
 import { flowsOf, within } from "./flows";
 
-/** What the server would report of some paths, each taken so many times. */
+/** Builds a server report from a map of paths to their counts. */
 function logOf(taken: Record<string, number>): Log {
   const log: Log = {
     summary: {
@@ -70,7 +70,7 @@ test("the map opens with enough to follow most customers, and the sliders go fro
 });
 
 test("whatever is shown is reached from a beginning", () => {
-  // `x` is more frequent than `w`, and one gets there only through it
+  // `x` is more frequent than `w`, but is mostly reached through `w`.
   const ranked = rank(logOf({ "a b": 50, "a w x x x": 20, "a w": 1, "v x": 1 }));
   for (let points = 1; points <= ranked.activities.length; points += 1) {
     const { activities, arrows } = choose(ranked, { points, arrows: 0 });

@@ -1,4 +1,4 @@
-// Which activities and arrows the map shows: the most frequent, and those without which one could not get there.
+// Chooses the activities and arrows that the map shows: the most frequent ones, plus any needed to reach them.
 import type { Edge, Reports, Variant } from "../../api/path-reports";
 
 export type Log = Pick<Reports, "summary" | "activities" | "start_activities" | "end_activities" | "dfg" | "variants">;
@@ -9,8 +9,8 @@ export const arrowId = (from: string, to: string) => `${from}\n${to}`;
 const ENOUGH = 0.8;
 
 /**
- * From where one gets to each activity if each step is to be as frequent as possible: the way whose rarest step is the
- * most frequent. Those where one begins have no entry; those that are never reached neither.
+ * Maps each activity to its predecessor on the widest path: the route from a start whose rarest step is most frequent.
+ * Starting points and unreachable activities have no entry.
  */
 function widest(begins: Iterable<readonly [string, number]>, arrows: readonly Pick<Edge, "from" | "to" | "n">[]) {
   const ways = new Map<string, Pick<Edge, "from" | "to" | "n">[]>();
@@ -41,9 +41,11 @@ function widest(begins: Iterable<readonly [string, number]>, arrows: readonly Pi
 
 export interface Ranked {
   log: Log;
-  /** All activities. With each come those through which it is reached, so that any first few of them hang together. */
+  /**
+   * All activities, each listed after those through which it is reached, so that any prefix is reachable from a start.
+   */
   activities: string[];
-  /** How early each comes in a path, for the order of the drawing. */
+  /** How early each activity occurs in paths, which decides its order in the diagram. */
   early: ReadonlyMap<string, number>;
   /** The activity from which each one is usually reached. */
   before: ReadonlyMap<string, string>;
@@ -76,7 +78,7 @@ export function rank(log: Log): Ranked {
   return { log, activities: [...activities], early, before };
 }
 
-/** How many customers took a path that the picture shows from its beginning to its end. */
+/** How many customers took a path that the map shows in full. */
 function covered({ log }: Ranked, activities: ReadonlySet<string>, arrows?: ReadonlySet<string>): number {
   const whole = ({ path }: Variant) =>
     path.every(
@@ -88,7 +90,7 @@ function covered({ log }: Ranked, activities: ReadonlySet<string>, arrows?: Read
 export interface Wanted {
   points: number;
   arrows?: number;
-  /** Shown in any case: an activity, an arrow, a path. */
+  /** An activity, arrow or path to show regardless of the limits. */
   also?: readonly string[];
 }
 
@@ -96,7 +98,7 @@ export interface Chosen {
   /** In the order of the drawing. */
   activities: string[];
   arrows: Edge[];
-  /** Where the sliders are and where they end. */
+  /** The sliders' current values and limits. */
   points: number;
   least: number;
   count: number;
@@ -105,7 +107,7 @@ export interface Chosen {
   covered: number;
 }
 
-/** The arrows between some activities: first those without which one could not be reached or left, then by frequency. */
+/** Ranks the arrows between the shown activities: first those needed to reach or leave each one, then by frequency. */
 function ordered({ log }: Ranked, shown: ReadonlySet<string>): { least: number; arrows: Edge[] } {
   const arrows = log.dfg.filter(({ from, to }) => shown.has(from) && shown.has(to));
   const among = (counts: Record<string, number>) => Object.entries(counts).filter(([name]) => shown.has(name));

@@ -1,4 +1,4 @@
-// Two groups of customers beside each other: what they do differently, and whether that may be chance.
+// Compares two groups of customers, and shows which differences are statistically significant.
 import type { ReactNode } from "react";
 import { type Condition, groupOf, othersOf } from "../../routing";
 import { Button, Chip, type Column, Empty, Panel, Shown, Table } from "../../components";
@@ -20,18 +20,18 @@ type Two<T = number> = readonly [first: T, second: T];
 interface Difference {
   key: string;
   what: ReactNode;
-  /** The same for a file. */
+  /** The label as plain text, for exported files. */
   description: string;
   figures: Two<number | null>;
-  /** They are times in seconds, not shares. */
+  /** The values are durations in seconds, not shares. */
   times?: boolean;
   differs: boolean;
   cases?: Two;
-  /** Whose customers these are. */
+  /** The condition that selects the customers counted in this row. */
   of?: Condition;
 }
 
-/** All that was compared: what differs most comes first, and then what may be chance. */
+/** All compared metrics, with the largest differences first and the insignificant ones last. */
 function differences({ duration, goal, activities, follows }: Comparison, names: ViewProps["names"]): Difference[] {
   const all: Difference[] = [
     {

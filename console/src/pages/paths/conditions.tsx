@@ -40,7 +40,7 @@ function Flow({ flow, names }: { flow: NonNullable<Condition["flow"]>; names: Na
   );
 }
 
-/** One condition in words; those that nobody wrote a text for are shown as they are. */
+/** Describes a condition in words, or shows its source if there is no wording for it. */
 export function Worded({ text, names }: { text: string; names: Names }): ReactNode {
   const span = spans.find(([value]) => value !== "" && value === text);
   if (span) return <>{lower(span[1])}</>;
@@ -138,7 +138,7 @@ interface BegunProps {
   labels?: typeof eventLabels | typeof entryLabels;
 }
 
-/** When the events happened. */
+/** The filter on event dates. */
 function During({ place: { during = "" }, change }: Pick<ViewProps, "place" | "change">) {
   const [since, until] = during.split("..");
   const set = (next: Times) => {
@@ -148,7 +148,7 @@ function During({ place: { during = "" }, change }: Pick<ViewProps, "place" | "c
   return <Begun place={{ since, until }} change={set} labels={eventLabels} />;
 }
 
-/** When the paths began: a span that ends now, or two days and all between them. */
+/** The filter on when paths started: a period that ends now, or an inclusive range of days. */
 export function Begun({ place, change, labels = entryLabels }: BegunProps) {
   const { since = "", until } = place;
   const known = spans.some(([value]) => value === since) && until === undefined;
@@ -175,7 +175,7 @@ export function Begun({ place, change, labels = entryLabels }: BegunProps) {
             type="date"
             aria-label={labels[key]}
             value={days[key]}
-            // a day that is being typed is none for a moment
+            // A date input is briefly empty while the user types.
             onChange={({ target: { value } }) => value !== "" && change({ [key]: value })}
           />
         ))}
@@ -186,19 +186,19 @@ export function Begun({ place, change, labels = entryLabels }: BegunProps) {
 interface ChoosesProps {
   label: string;
   names: Names;
-  /** Those that can be asked for. */
+  /** The activities that a condition can name. */
   activities: readonly string[];
-  /** Also when paths began. */
+  /** Also offers conditions on when a path started. */
   times?: boolean;
-  /** Also in which of these versions of a journey. */
+  /** Also offers conditions on these journey versions. */
   versions?: readonly number[];
   /** Other filters, which the menu lists first. */
   others?: readonly MenuItem[];
-  /** A condition, as addresses have it. */
+  /** Receives the new condition in its URL form. */
   add: (text: string) => void;
 }
 
-/** Chooses one more condition. */
+/** A menu that adds a condition. */
 export const AddCondition = ({ label, names, activities, times, versions = [], others = [], add }: ChoosesProps) => (
   <Menu
     label={label}

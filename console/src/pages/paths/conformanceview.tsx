@@ -1,4 +1,4 @@
-// Where customers leave the ways of a journey, or those that most customers go.
+// Shows where customers deviate from a journey's transitions, or from the most common paths.
 import { Link } from "../../routing";
 import { type Column, Empty, Panel, Shown, Table } from "../../components";
 import { many, number } from "../../format/numbers";
@@ -13,7 +13,7 @@ import { Pair, Share, Step } from "./steps";
 import type { ViewProps } from "./view";
 
 interface Outside {
-  /** Only one of them at the begin and at the end. */
+  /** `from` is absent at the start of a path, and `to` at its end. */
   from?: string;
   to?: string;
   times: number;
@@ -31,7 +31,7 @@ const conditionOf = ({ from, to }: Outside) =>
   from === undefined ? { begins: to ?? "" } : to === undefined ? { ends: from } : { directly: [from, to] as const };
 
 export function ConformanceView({ place, ranked, names }: ViewProps) {
-  // the cheapest way back to the model is costly to find, and not shown
+  // Skip alignments, which are expensive to compute and are not shown.
   const read = usePathReports(place, ["conformance"], { align_limit: 0 }, { keep: 2 });
   const allRows = async () =>
     outside((await completeReport(place, "conformance", { align_limit: 0, deviations_top: unlimited })).edge_check);

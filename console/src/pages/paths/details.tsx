@@ -1,4 +1,4 @@
-// What is chosen in the map, with all its figures.
+// The metrics of the activity, arrow or path that is selected in the map.
 import type { Condition, PathMeasure } from "../../routing";
 import { Button, Panel } from "../../components";
 import { number } from "../../format/numbers";
@@ -11,7 +11,7 @@ import style from "./paths.module.css";
 import { Pair, Step, Steps } from "./steps";
 import type { ViewProps } from "./view";
 
-/** With a condition: whose customers they are. */
+/** Labelled values. A value with a condition (`of`) links to the matching customers. */
 type Figures = readonly (readonly [words: string, value: string, of?: Condition])[];
 
 const List = ({ figures, place }: { figures: Figures; place: ViewProps["place"] }) => (
@@ -121,7 +121,7 @@ function Activity({ name, place, ranked: { log }, names, change }: ViewProps & {
   );
 }
 
-/** One of the paths, with the way to the next one. */
+/** The selected path, with controls to step through the other paths. */
 function Path({ place, ranked: { log }, names, change }: ViewProps) {
   const variants = log.variants.top;
   const variant = pathOf(variants, place.path);

@@ -5,7 +5,7 @@ import { END } from "./names";
 
 const wide = { columns: 9, rows: 7, share: 0.02 };
 
-/** As the server reports paths that are each taken so many times. */
+/** Builds the server's links from a map of paths to their counts. */
 function linksOf(taken: Record<string, number>): Link[] {
   const counts = new Map<string, number>();
   for (const [text, count] of Object.entries(taken)) {

@@ -1,9 +1,11 @@
-// The columns of the flow. Every column has all customers: small activities are together in one, and those whose path has
-// ended stay until the last column.
+// Computes the columns of the flow (Sankey) diagram. Every column accounts for all customers: rare activities are
+// grouped into one node, and ended paths carry through to the last column.
 import type { Link } from "../../api/path-reports";
 import { END, START } from "./names";
 
-/** What is no activity: those gathered, and those whose path has ended (or, backwards, had not begun). */
+/**
+ * Pseudo-activities: `OTHER` groups rare activities, and `OVER` holds paths that have ended (or, backwards, not begun).
+ */
 export const OTHER = "\nother";
 export const OVER = "\nover";
 /** Paths that have not ended yet. Like ended paths, they stay until the last column. */
@@ -16,12 +18,12 @@ export const isActivity = (name: string) => name !== OTHER && !isResting(name);
 export interface FlowNode {
   name: string;
   count: number;
-  /** The names of those that are gathered here. */
+  /** The rare activities that this node groups. */
   of?: string[];
 }
 
 export interface Band {
-  /** The column where it begins. */
+  /** The index of the band's source column. */
   column: number;
   from: string;
   to: string;
@@ -35,7 +37,7 @@ export interface Flow {
 
 interface Limits {
   columns: number;
-  /** Activities in a column, and the least share of the customers that one of them has. */
+  /** A column shows at most `rows` activities, each with at least `share` of the customers. The rest are grouped. */
   rows: number;
   share: number;
 }
@@ -43,7 +45,7 @@ interface Limits {
 const add = (counts: Map<string, number>, name: string, count: number) =>
   counts.set(name, (counts.get(name) ?? 0) + count);
 
-/** Who is where after so many steps: from links, whose first column is known only by what leaves it. */
+/** Counts the customers at each activity in each column. The first column is counted from its outgoing links. */
 function countsOf(links: readonly Link[], columns: number): Map<string, number>[] {
   const counts = Array.from({ length: columns }, () => new Map<string, number>());
   for (const [step, from, to, count] of links) {
@@ -51,7 +53,7 @@ function countsOf(links: readonly Link[], columns: number): Map<string, number>[
     if (before && step === 1) add(before, from, count);
     if (after) add(after, to === END || to === START ? OVER : to, count);
   }
-  // who has ended stays
+  // Carry paths that have no further step into each later column.
   for (const [at, own] of counts.entries()) {
     for (const name of resting) {
       const before = counts[at - 1]?.get(name) ?? 0;
@@ -61,7 +63,7 @@ function countsOf(links: readonly Link[], columns: number): Map<string, number>[
   return counts;
 }
 
-/** Which activities of a column are drawn as one. One alone is itself. */
+/** The activities of a column to group as `OTHER`. A single rare activity is not grouped. */
 function gathered(counts: ReadonlyMap<string, number>, { rows, share }: Limits): Set<string> {
   const all = [...counts.values()].reduce((sum, count) => sum + count, 0);
   const sorted = [...counts].filter(([name]) => !isResting(name)).toSorted(([, a], [, b]) => b - a);
@@ -85,7 +87,7 @@ export function withOpen(links: readonly Link[], open: readonly Link[]): Link[] 
 export function flowOf(links: readonly Link[], limits: Limits): Flow {
   const known = links.reduce((most, [step]) => Math.max(most, step + 1), 0);
   const counts = countsOf(links, Math.min(limits.columns, known));
-  // nothing happens any more where all have ended
+  // Drop the columns after the first one in which no path has a step left.
   const last = counts.findIndex((own) => [...own.keys()].every(isResting));
   if (last >= 0) counts.length = last + 1;
   const others = counts.map((own) => gathered(own, limits));
@@ -124,7 +126,7 @@ export function flowOf(links: readonly Link[], limits: Limits): Flow {
 
 const end = (name: string) => (name === OPEN ? 3 : name === OVER ? 2 : name === OTHER ? 1 : 0);
 
-/** Each column in the order of where its customers come from, so that few bands cross; what is no activity is below. */
+/** Orders each column by the position of its sources, so that few bands cross. Pseudo-activities go last. */
 function sorted(columns: FlowNode[][], bands: readonly Band[]): FlowNode[][] {
   const done: FlowNode[][] = [];
   for (const [at, nodes] of columns.entries()) {
@@ -146,10 +148,10 @@ function sorted(columns: FlowNode[][], bands: readonly Band[]): FlowNode[][] {
 export interface Box {
   node: FlowNode;
   column: number;
-  /** The band's part of it, from the top of the drawing. */
+  /** The top of the node's bar, measured from the top of the diagram. */
   y: number;
   height: number;
-  /** With room for its words. */
+  /** The height including room for the label. */
   room: number;
 }
 
@@ -159,7 +161,7 @@ export interface Ribbon extends Band {
   height: number;
 }
 
-/** Where everything is, for a drawing in which all customers together are `tall`. */
+/** Positions the nodes and bands, scaled so that all customers together are `tall` pixels high. */
 export function placed({ columns, bands }: Flow, tall: number, least: number, gap: number) {
   const all = columns[0]?.reduce((sum, { count }) => sum + count, 0) ?? 0;
   const scale = all === 0 ? 0 : tall / all;

@@ -17,7 +17,7 @@ import type { ViewProps } from "./view";
 const COLUMN = 148;
 const TALL = 440;
 const HEAD = 28;
-/** Room for one line, and for a name above its figure. */
+/** The heights of a one-line label, and of a name above its count. */
 const ROOM = 24;
 const TWO_LINES = 34;
 const BAR = 8;
@@ -31,7 +31,7 @@ function ribbon({ y0, y1, height }: Ribbon, x0: number, x1: number): string {
 interface DrawingProps {
   flow: Flow;
   names: Names;
-  /** Paths are followed back: the first column is at the right. */
+  /** Paths are traced backwards, so the first column is on the right. */
   back: boolean;
   anchored: boolean;
   width: number;
@@ -72,7 +72,7 @@ function FlowDrawing({ flow, names, back, anchored, width, follow }: DrawingProp
         })}
       </svg>
       {flow.columns.map((_, column) => (
-        // columns have no other name
+        // Columns have no identity other than their position.
         // oxlint-disable-next-line react/no-array-index-key
         <span key={column} className={own.column} style={{ left: x(column) }}>
           {head(column)}

@@ -3,7 +3,7 @@ import type { Ranked } from "./choose";
 
 const MOST = 5;
 
-/** Steps to begin with: those of a frequent long path at which customers are lost, and its last one. */
+/** Suggests initial steps from the longest frequent path: its first and last, and those at which customers drop off. */
 export function suggested({ log }: Ranked): string[] {
   const enough = log.summary.cases / 20;
   const path = log.variants.top

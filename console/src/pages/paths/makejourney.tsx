@@ -1,4 +1,4 @@
-// From paths to the draft of a journey, with what it would do with the customers who took them.
+// Drafts a journey from paths, and previews its effect on the customers who took them.
 import { useState } from "react";
 import { go } from "../../routing";
 import { Decision, Shown, TextField } from "../../components";
@@ -14,7 +14,7 @@ import type { ViewProps } from "./view";
 
 interface MakeJourneyProps {
   place: ViewProps["place"];
-  /** Those that it follows; none: the most frequent. */
+  /** The paths to build the journey from. If empty, the most frequent ones are used. */
   paths: readonly (readonly string[])[];
   close: () => void;
 }

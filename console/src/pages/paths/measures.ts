@@ -1,4 +1,4 @@
-// What the figures at the arrows are about.
+// The metrics that can label the map's arrows.
 import type { PathMeasure } from "../../routing";
 import { number } from "../../format/numbers";
 import type { Edge } from "../../api/path-reports";
@@ -21,7 +21,7 @@ export function valueOf(arrow: Edge, measure: PathMeasure): number {
 export const figureOf = (arrow: Edge, measure: PathMeasure): string =>
   (measure === "times" || measure === "customers" ? number : short)(valueOf(arrow, measure));
 
-/** 0 to 1. Roots, so that small ones still differ. */
+/** Arrow weights from 0 to 1. The square root keeps small values distinguishable. */
 export function weightsOf(arrows: readonly Edge[], measure: PathMeasure): number[] {
   const most = Math.max(...arrows.map((arrow) => valueOf(arrow, measure)), Number.MIN_VALUE);
   return arrows.map((arrow) => Math.sqrt(valueOf(arrow, measure) / most));

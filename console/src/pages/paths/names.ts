@@ -1,4 +1,4 @@
-// Activities as they are called and coloured on all views.
+// The labels and colours of activities, shared by all views.
 import { noticeWords } from "../../format/notices";
 import { decimal, many, percent } from "../../format/numbers";
 import type { Variant } from "../../api/path-reports";
@@ -7,7 +7,7 @@ import type { Variant } from "../../api/path-reports";
 export const START = "__START__";
 export const END = "__END__";
 
-/** What the steps of a journey's paths mean. */
+/** The final steps of a journey's paths, by outcome. */
 export interface Ends {
   converted: readonly string[];
   /** Ends with any other outcome. */
@@ -15,10 +15,10 @@ export interface Ends {
 }
 
 export interface Names {
-  /** What all names begin with, and titles leave out: "bank.". */
+  /** The prefix that all activity names share and that titles omit, such as "bank.". */
   prefix: string;
   title: (name: string) => string;
-  /** A colour, as in styles; the same one everywhere. */
+  /** An activity's CSS colour, which is the same in every view. */
   colour: (name: string) => string;
   outcome: (name: string) => "converted" | "lost" | undefined;
   /** What is counted: "Customers", "Paths" if some customers have several, or a journey's "Entries". */
@@ -27,7 +27,7 @@ export interface Names {
   count: (paths: number) => string;
 }
 
-/** Neighbours in a path differ much. */
+/** Ordered so that consecutive activities get contrasting hues. */
 const hues = [262, 45, 165, 325, 100, 215, 15, 135, 290, 70, 190, 350];
 /** Green and red would suggest an outcome, so other stages do without them. */
 const stageHues = [262, 70, 310, 215, 285, 95, 335, 235];
@@ -58,7 +58,7 @@ export function namesOf(
       if (outcome(name)) return `var(--${outcome(name)})`;
       const index = at.get(name) ?? 0;
       const hue = palette[index % palette.length];
-      // a second round is darker
+      // Once the palette is used up, repeat it in darker shades.
       return index % (2 * palette.length) < palette.length
         ? `light-dark(oklch(0.62 0.15 ${hue}), oklch(0.76 0.12 ${hue}))`
         : `light-dark(oklch(0.42 0.09 ${hue}), oklch(0.55 0.1 ${hue}))`;
@@ -70,7 +70,7 @@ export function namesOf(
 export const pathsOf = ({ cases, customers }: { cases: number; customers: number }): string =>
   cases === customers ? many(cases, "customer") : `${many(cases, "path")} of ${many(customers, "customer")}`;
 
-/** A short name of a path, for its address: the same for the same steps. */
+/** A short, stable hash that identifies a path in URLs. */
 export function shortName(path: readonly string[]): string {
   let hash = 0x811c9dc5;
   for (const unit of path.join("\n")) hash = Math.imul(hash ^ (unit.codePointAt(0) ?? 0), 0x01000193);
@@ -80,7 +80,7 @@ export function shortName(path: readonly string[]): string {
 export const pathOf = (variants: readonly Variant[], short: string | undefined): Variant | undefined =>
   short === undefined ? undefined : variants.find(({ path }) => shortName(path) === short);
 
-/** Steps with their repetitions in a row counted. */
+/** Collapses consecutive repeats of a step into one entry with a count. */
 export function repeated(path: readonly string[]): { name: string; times: number }[] {
   const steps: { name: string; times: number }[] = [];
   for (const name of path) {
@@ -91,7 +91,7 @@ export function repeated(path: readonly string[]): { name: string; times: number
   return steps;
 }
 
-/** A share, where a few are not none. */
+/** Formats a share, showing a tiny non-zero one as "< 1%". */
 export const portion = (part: number, all: number): string =>
   part > 0 && part < 0.005 * all ? `< ${percent(1, 100)}` : percent(part, all);
 
@@ -101,7 +101,7 @@ const units = [
   ["min", 60],
 ] as const;
 
-/** A time in one unit, so that it fits at an arrow: "5.6 d". */
+/** Formats a duration in one unit, so that it fits on an arrow: "5.6 d". */
 export function short(seconds: number): string {
   const unit = units.find(([, size]) => seconds >= size * 0.95);
   if (unit) {

@@ -49,10 +49,10 @@ const views: readonly (readonly [PathView, string])[] = [
   ["conformance", "Conformance"],
 ];
 
-/** Paths that are listed if somebody wants to see rare ones. */
+/** The number of paths to request when rare ones are included. */
 const rare = 5_000;
 
-/** Shares of fewer customers say little. */
+/** Percentages are unreliable below this many customers. */
 const few = 30;
 
 function Summary({
@@ -73,7 +73,7 @@ function Summary({
   );
 }
 
-/** What is not in the figures. */
+/** Notes on the data that the reports leave out. */
 function Missing({ missingShards, dropped, reports }: Answered<"summary" | "totals">) {
   const notes = [
     missingShards > 0 && (
@@ -86,7 +86,7 @@ function Missing({ missingShards, dropped, reports }: Answered<"summary" | "tota
       `Small sample: fewer than ${few} ${reports.totals.cases === reports.totals.customers ? "customers" : "paths"}.`,
   ].filter((note) => note !== false);
   return notes.map((note, at) => (
-    // they have no names
+    // Notes have no identity other than their position.
     // oxlint-disable-next-line react/no-array-index-key
     <p key={at} className={style.note}>
       {note}

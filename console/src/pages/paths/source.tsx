@@ -26,10 +26,10 @@ export function Source({ place }: { place: Extract<WorkspaceRoute, { page: "path
   const journeys = useRead(Journeys.method.list, { workspace }, { every: false }).data?.journeys ?? [];
   const versions = journeys.find(({ name }) => name === stages)?.versions ?? [];
   if (definitions.length === 0 && journeys.length === 0 && of + stages + model === "" && !messages) return null;
-  // one that was deleted is still in the address
+  // The URL may name a deleted definition or journey, which still needs an option.
   const known = <T extends { name: string }>(all: readonly T[], name: string) =>
     name === "" || all.some((one) => one.name === name) ? all : [{ name, title: "" }, ...all];
-  // what is chosen there is of other activities
+  // Another source has different activities, so drop the selection and filters that name the current ones.
   const show = (next: Pick<PathsPlace, "of" | "stages" | "version" | "details" | "model" | "messages">) =>
     go({ page: place.page, workspace, view, since, until, during, audience, ...next });
   return (

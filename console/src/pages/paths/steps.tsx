@@ -18,7 +18,7 @@ export function Steps({ path, names }: { path: readonly string[]; names: Names }
   return (
     <span className={style.steps}>
       {repeated(path).map(({ name, times }, at) => (
-        // a path never changes
+        // A path's steps are never reordered, so the index is a stable key.
         // oxlint-disable-next-line react/no-array-index-key
         <Step key={at} name={name} names={names}>
           {times > 1 && <b>×{times}</b>}

@@ -2,11 +2,11 @@ import type { PathsPlace, WorkspaceRoute } from "../../routing";
 import type { Ranked } from "./choose";
 import type { Names } from "./names";
 
-/** What each view gets. */
+/** The props of every Path Finder view. */
 export interface ViewProps {
   place: Extract<WorkspaceRoute, { page: "paths" }>;
   ranked: Ranked;
   names: Names;
-  /** Changes the address; with `replace`, without a step in the history. */
+  /** Updates the URL. With `replace`, no history entry is added. */
   change: (next: Partial<PathsPlace>, replace?: boolean) => void;
 }

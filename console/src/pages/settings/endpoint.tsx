@@ -1,4 +1,4 @@
-// Makes or changes where webhooks go; deletes it.
+// The dialogs that create, edit and delete an endpoint.
 import { type ComponentProps, useState } from "react";
 import { Decision, TextArea, TextField, useWho } from "../../components";
 import { change, type Endpoint, Journeys, refreshAll } from "../../api";
@@ -27,7 +27,7 @@ const bind = (value: string, set: (value: string) => void): ComponentProps<"inpu
 interface PutProps {
   workspace: string;
   endpoint?: Endpoint;
-  /** Nothing is sent there for now. */
+  /** The endpoint's circuit breaker has tripped, so webhooks to it are being held back. */
   rests: boolean;
   close: () => void;
   warn: (warnings: string[]) => void;
@@ -56,7 +56,7 @@ export function PutEndpoint({ workspace, endpoint, rests, close, warn }: PutProp
       url: url.trim(),
       secretEnv: secret.env,
       secretFile: secret.file,
-      // An empty definition would keep the stored one.
+      // The server treats an empty definition as "unchanged", so send `{}` to clear it.
       definition: definition.trim() === "" && endpoint?.definition ? "{}" : definition,
       credentials: await locateCredentials(saving, given, drafts),
       ...chosen,

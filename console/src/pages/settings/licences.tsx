@@ -1,4 +1,4 @@
-// What the console is made of, and where its source is.
+// The licences of the console's dependencies, and where to find their source.
 import { OutsideLink } from "../../routing";
 import { type Column, Panel, Table } from "../../components";
 

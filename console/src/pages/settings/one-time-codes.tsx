@@ -9,7 +9,7 @@ import { bind } from "../../components/submit";
 import { many } from "../../format/numbers";
 import style from "./settings.module.css";
 
-/** Checking a password may have to wait its turn. */
+/** A long timeout, because password checks may be queued on the server. */
 const patience = 20_000;
 
 interface Props {

@@ -56,7 +56,7 @@ interface EditProps {
 }
 
 function Edit({ workspace, list, entries: current, close }: EditProps) {
-  // Saving sends the difference from these, so it keeps what someone else has added since.
+  // Saving sends only the difference from these initial entries, so other users' additions are kept.
   const [entries] = useState(current);
   const [restricted, setRestricted] = useState(entries !== undefined);
   const [text, setText] = useState(entries?.join("\n") ?? "");

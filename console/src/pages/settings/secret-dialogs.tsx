@@ -25,7 +25,7 @@ export function SetSecret({ store, secret, close }: Props & { secret?: Secret })
   const [name, setName] = useState(secret?.name ?? "");
   const [value, setValue] = useState("");
   const [isSent, setSent] = useState(false);
-  // After an unknown outcome, the secret may exist because of this dialog.
+  // Skip the name check on a retry, because the first attempt may already have created the secret.
   const problem = secret || isSent ? undefined : nameProblem(name, store);
   const act = () => {
     setSent(true);

@@ -228,7 +228,7 @@ function Form({ status }: { status: EmailSetupStatus }) {
               {...bind(to, setTo)}
               onKeyDown={(event) => {
                 if (event.key !== "Enter") return;
-                // The form would save settings that have not been tested.
+                // Enter should send the test email, not submit the form with untested settings.
                 event.preventDefault();
                 if (mayTest) test.run(to.trim());
               }}

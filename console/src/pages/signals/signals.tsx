@@ -37,7 +37,7 @@ import { Send } from "./send";
 import style from "./signals.module.css";
 import { SignalTabs } from "./tabs";
 
-/** Looked at: the newest of each shard. */
+/** The most unmatched signals to load. The server returns the newest of each shard. */
 const most = 2_000;
 
 type SignalsPlace = Extract<WorkspaceRoute, { page: "signals" }>;

@@ -1,10 +1,10 @@
-// What a task is answered with: the usual answers, and what the journey gets for a text.
+// Suggests outcomes for a task, and converts a typed outcome into the result that the journey receives.
 
 const usual = ["yes", "no"];
 
 /**
- * The texts that a journey compares the result of an action with, or else *yes* and *no*; nothing, where it does not look at the
- * result.
+ * The strings that a journey compares an action's result with, or *yes* and *no* if there are none. Empty if the
+ * journey never reads the result.
  */
 export function answersOf(journey: string, awaited: string): string[] {
   const result = `action\\.${awaited.replaceAll(/\W/g, "\\$&")}\\.result\\b`;

@@ -1,4 +1,4 @@
-// Takes a task that somebody else has, and settles one: with what came of it, or why it cannot be done.
+// The dialogs that take over a task, and that complete it or close it as not done.
 import { useRef, useState } from "react";
 import { Link, OutsideLink } from "../../routing";
 import { Check, Choice, Decision, Quiet, Tag, TextArea, TextField, Time, useBatch, useWho } from "../../components";
@@ -23,7 +23,7 @@ interface Props {
 export const titleOfTask = ({ title, queue }: Task) => title || titleOf(queue);
 export const isOverdue = ({ due }: Task) => due !== undefined && due < now();
 
-/** Asks for a name, or whether it is to be taken from the one who has it. */
+/** Assigns a task to the user, after asking for their name or confirming that it is taken from its assignee. */
 export function Take({ workspace, task, close }: Props) {
   const who = useWho({ why: false });
   const ids = useRef([newId(), newId()]);
@@ -34,7 +34,7 @@ export function Take({ workspace, task, close }: Props) {
       if (task.claimedBy !== "") await claimTask(task, "", { ...by, requestId: first });
       await claimTask(task, by.actor, { ...by, requestId: second });
     } catch (error) {
-      // what was refused is another request next time
+      // A refused request is retried under new IDs. After an unknown outcome, the same IDs are reused.
       if (error instanceof Failed && !error.apiError.unknown) ids.current = [newId(), newId()];
       throw error;
     } finally {
@@ -56,7 +56,7 @@ export function Take({ workspace, task, close }: Props) {
   );
 }
 
-/** What is in the list anyway. */
+/** Standard task fields, which are left out of the task's details. */
 const known = ["title", "due", "opened", "to", "await", "cancel_on_leave"];
 
 function About({ task, titles }: { task: Task; titles: Titles }) {

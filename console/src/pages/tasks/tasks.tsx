@@ -1,4 +1,4 @@
-// What journeys want people to do, and who does it.
+// The tasks that journeys have created, and their assignees.
 import { useState } from "react";
 import { go, Link, type WorkspaceRoute } from "../../routing";
 import {
@@ -30,7 +30,7 @@ import { Complete, isOverdue, Take, titleOfTask } from "./settle";
 import { StaleTag } from "./stale";
 import style from "./tasks.module.css";
 
-/** How many are listed: those that are due first. */
+/** The most tasks to list, earliest due first. */
 const most = 200;
 
 interface Claim {
@@ -39,7 +39,7 @@ interface Claim {
   id: string;
 }
 
-/** Takes a task, or gives it back, with one click; what went wrong is shown above the list. */
+/** Assigns or unassigns a task without a dialog. Errors are shown above the list. */
 function useClaim(workspace: string) {
   const { run, input, error, reset } = useWrite(async ({ task, to, id }: Claim) => {
     await claimTask(task, to, { workspace, requestId: id, actor: myName() }).finally(() => void refreshAll());

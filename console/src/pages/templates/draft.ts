@@ -107,7 +107,7 @@ export function draftNames(workspace: string): string[] {
   }
 }
 
-/** The server counts the header's lines, which the editor shows as separate fields. */
+/** Adjusts an error's line number. The server counts the header lines, which the editor shows as separate fields. */
 export function withBodyLine({ message, line }: { message: string; line: number }, text: string): string {
   const { body } = partsOf(text);
   const starts = [body, splitLayout(body)?.[1] ?? body].map(

@@ -17,7 +17,7 @@ export interface Replacement {
 
 export type Format = (selected: Selected) => Replacement;
 
-/** Markdown ignores a mark next to a space, and a double click often selects one. */
+/** Trims the selection: Markdown ignores emphasis marks next to a space, and a double click often selects one. */
 function trimmed({ text, from, to }: Selected): Selected {
   const inner = text.slice(from, to);
   const start = to - inner.trimStart().length;

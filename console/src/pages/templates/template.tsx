@@ -144,7 +144,7 @@ function Editor({ workspace, name, saved, starter, bar }: EditorProps) {
       const caveat = response.template?.journeyWarnings.length ? ", but a journey lacks a value that it uses" : "";
       announce(`${titleOf(kind)} ${name} saved${caveat}`);
     } else if (!response.template) {
-      // The next save recreates it.
+      // The template was deleted. Revision 0 makes the next save recreate it.
       keep({ ...shown, revision: 0n });
       throw new Failed(refusal(`Someone deleted this ${kind}`, "Nothing was saved. Save again to restore it."));
     }

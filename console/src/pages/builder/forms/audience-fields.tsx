@@ -43,7 +43,7 @@ interface AudienceFieldProps {
   path: Path;
   label?: string;
   buttons?: ReactNode;
-  /** Replaces setting the value at the path. */
+  /** Overrides the default handler, which writes the choice to `path`. */
   choose?: (audience: string) => void;
 }
 
@@ -90,7 +90,10 @@ export function AddAudienceStep({ add }: { add: (step: Value) => void }) {
   );
 }
 
-/** Sets a key of an entry trigger. Its `per_day` follows the proposal until someone enters another number. */
+/**
+ * Returns a setter for an entry trigger's keys. It also updates `per_day` to the proposed limit, unless the user has
+ * entered their own.
+ */
 function useSetWithLimit(entry: Path, proposed: number | undefined) {
   const { act } = useForm();
   const path = [...entry, "per_day"];

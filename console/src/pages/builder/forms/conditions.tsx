@@ -14,7 +14,7 @@ interface ConditionsProps extends FieldProps {
   subject: Subject;
   /** The condition is the trigger, so removing the last row leaves a blank one. */
   required?: boolean;
-  /** Replaces setting the value at the path. */
+  /** Overrides the default handler, which writes the condition to `path`. */
   commit?: (condition: string | undefined, join?: boolean) => void;
 }
 
@@ -52,7 +52,7 @@ export function Conditions({ path, label, hint, subject, required, commit }: Con
   );
 }
 
-/** The two tests of a transition, entry trigger or exit rule. */
+/** The `where` and `when` conditions of a transition, entry trigger or exit rule. */
 export function Tests({ path, signal, required }: { path: FieldProps["path"]; signal: boolean; required?: boolean }) {
   const [where] = useValue([...path, "where"]);
   return (

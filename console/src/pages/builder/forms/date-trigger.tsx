@@ -17,7 +17,7 @@ export default function DateTrigger({ transition }: { transition: Path }) {
   const zone = textOf(useValue(["zone"])[0]) || "UTC";
   const hasOwnZone = useValue([...transition, "zone"])[0] !== undefined;
   const text = textOf(value);
-  // A blank date does not say which type it is, and an expression stays one while it is typed.
+  // The choice between a date and a field is kept in state, because blank or half-typed text does not reveal it.
   const [chosen, setChosen] = useState(text === "" || isLocalTime(text) ? "date" : "field");
   const type = text === "" || isLocalTime(text) ? chosen : "field";
   const picker = (

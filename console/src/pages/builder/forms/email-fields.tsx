@@ -21,7 +21,7 @@ const hints = {
   "": "Choose whose address this is, so that an unsubscribe applies to the right person.",
 };
 
-/** Empty if the journey does not say, and the address could be anyone's. */
+/** Classifies an email's recipient. Empty if `internal` is unset and the address does not show whose it is. */
 function recipientOf(to: string, internal: unknown): keyof typeof hints {
   if (to === "owner" && internal !== false) return "owner";
   if (typeof internal === "boolean") return internal ? "colleague" : "customer";
@@ -47,7 +47,7 @@ export function Recipient({ path }: { path: Path }) {
   const hasOwner = useValue(["owner"])[0] !== undefined || recipient === "owner";
   const choose = (next: string) => {
     const isColleague = next !== "customer";
-    // The address stays if the choice only says whose it is.
+    // Keep the address if the user is only classifying a recipient of unknown kind.
     const edits =
       next === "owner"
         ? [set("to", "owner"), set("internal", undefined)]

@@ -10,9 +10,9 @@ const weekdays = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
 interface WeekdaysProps {
   path: Path;
-  /** They are the days on which business is open. */
+  /** The weekdays define business days. */
   business?: boolean;
-  /** They are all that the wait consists of. */
+  /** The wait consists only of weekdays, so at least one is needed. */
   required?: boolean;
 }
 

@@ -3,7 +3,7 @@ import type { Stage, Way } from "../../../document";
 import type { Edit } from "../edits";
 import { connect } from "../gestures";
 
-/** The choices that create the stage, by the outcome it gets. */
+/** The options that create a stage. Any text after `+` is the outcome of a new end stage. */
 export const newStages = [
   ["+", "Add a new stage"],
   ["+converted", "New end stage: converted"],

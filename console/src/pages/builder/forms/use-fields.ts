@@ -17,7 +17,10 @@ export function signalsAt(root: Value, path: Path): string[] {
   return [];
 }
 
-/** Timers have a round but no signal. Under a trigger, only the properties of its own signals are offered. */
+/**
+ * The fields available at a path. Timers have no signal fields, but repeats and reminders have a round number. Under a
+ * trigger, only the properties of its own signals are offered.
+ */
 export function useFields(path: Path): string[] {
   const { known, value } = useForm();
   const inStage = path[0] === "stages" ? path[2] : path[0];

@@ -47,11 +47,11 @@ function kindOf(wait: Value | undefined): WaitKind {
 
 interface WaitProps extends FieldProps {
   optional?: boolean;
-  /** It is the interval of a repeat, which cannot be a date. */
+  /** The wait is the interval of a repeat, so it cannot be a date. */
   interval?: boolean;
-  /** It is the period of an inactivity trigger, which must be a length of time. */
+  /** The wait is the period of an inactivity trigger, so it must be a length of time. */
   period?: boolean;
-  /** It is how long before its date a reminder is due: a duration, or days, weeks or months with a time of day. */
+  /** The wait is a reminder's lead time: a duration, or days, weeks or months with a time of day. */
   lead?: boolean;
 }
 

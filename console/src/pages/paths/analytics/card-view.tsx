@@ -20,7 +20,7 @@ const mostBars = 12;
 
 /** The indexes of the columns that a chart draws, and how many it leaves out. */
 function seriesOf({ card, result }: Computed) {
-  // After the number sent, an emails card has its four rates.
+  // Column 0 of an emails card is the number sent. Chart only the four rates that follow it.
   if (card.type === "emails") return { shown: [1, 2, 3, 4], isCut: false };
   const all = [...result.columns.entries()].filter(([, heading]) => !isTotal(heading));
   const named = all.filter(([, { kind }]) => kind !== CardHeadingKind.REMAINDER).map(([at]) => at);
@@ -44,7 +44,7 @@ function OverTime(of: Computed) {
     name: labelOf(result.columns[at], card.split),
     values: rows.map(({ cells }) => cells[at]?.value ?? null),
   }));
-  // Beside several series, those of the earlier period could not be told apart.
+  // Draw the earlier period only for a single series. With several, the lines would be hard to tell apart.
   const isCompared = Boolean(result.comparison?.period);
   const hasEarlier = isCompared && shown.length === 1;
   if (hasEarlier) {

@@ -27,7 +27,7 @@ import { Tabs, useSavedReports } from "./tabs";
 
 type Place = Extract<WorkspaceRoute, { page: "analytics" }>;
 
-/** The dialog that is open. One about a card remembers the dashboard as it was then. */
+/** The open dialog. `from` is the dashboard as it was when the dialog opened, for detecting conflicts. */
 type Open =
   | { dialog: "email" | "settings" | "delete" }
   | { dialog: "add"; card: Card }
@@ -46,7 +46,7 @@ function Board({ place, dashboard, all }: { place: Place; dashboard: Dashboard; 
   const close = () => setOpen(undefined);
   const common = { workspace, dashboard, close };
 
-  // A colleague's change to another card is no conflict.
+  // If this card is unchanged, save on top of the latest revision, so that edits to other cards cause no conflict.
   const saveCard = ({ card, at, from }: Extract<Open, { at: number }>, edit: Edit) =>
     save(workspace, JSON.stringify(cards[at]) === JSON.stringify(card) ? dashboard : from, edit);
   const { run, error } = useWrite((edit: Edit) => save(workspace, dashboard, edit));

@@ -18,7 +18,7 @@ import { WhereFields } from "./where-fields";
 
 const sourceKeys = ["paths", "stages_of", "signals_of"] as const;
 
-/** What remains of a term in another data source. */
+/** The part of a formula's term that stays valid when the data source changes. */
 const portable = ({ metric }: Term): Term => ({ metric });
 
 function Source({ workspace, card, set }: { workspace: string; card: Card; set: (card: Card) => void }) {

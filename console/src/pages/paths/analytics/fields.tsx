@@ -61,7 +61,7 @@ export function AddActivity({
 }
 
 interface ActivitiesProps extends PickProps {
-  /** What no choice means. */
+  /** The label shown when nothing is selected. */
   none: string;
   value: readonly string[] | undefined;
   set: (names: string[]) => void;
@@ -126,7 +126,7 @@ const windows = [
 
 interface WindowProps {
   label: string;
-  /** What no choice means. */
+  /** The label shown when nothing is selected. */
   none?: string;
   value: string | null | undefined;
   set: (window?: string) => void;

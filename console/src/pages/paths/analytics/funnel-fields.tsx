@@ -33,7 +33,7 @@ function Steps({ card, known, change }: FormProps) {
         const move = (to: number) => () => reorder(moved(positions, at, to));
         const set = (next: Card["where"]) => {
           setAdding(undefined);
-          // A step without activities is nothing but its conditions.
+          // A step without activities is defined only by its conditions, so removing the last one removes the step.
           if (next === undefined && is.length === 0) reorder(positions.toSpliced(at, 1));
           else change({ steps: steps.with(at, stepOf({ is, where: next })) });
         };

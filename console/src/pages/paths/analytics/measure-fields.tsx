@@ -69,7 +69,8 @@ export function renamed({ formula = "", terms = {} }: Card, from: string, to: st
 /** A term's name. While the text is invalid or taken, the term keeps its last valid name. */
 function NameField({ card, change, name }: FormProps & { name: string }) {
   const [invalid, setInvalid] = useState<string>();
-  // Every keystroke renames from the state before the first, because a half-typed name may be another one in the formula.
+  // Always rename from the card as it was before typing began, because a half-typed name may collide with another name
+  // in the formula.
   const [start, setStart] = useState<{ card: Card; name: string }>();
   const type = (text: string) => {
     const from = start ?? { card, name };

@@ -41,7 +41,7 @@ export function PlaceCard({ place: { workspace, audience, config }, card }: Prop
 
 export function AddButton({ place, card }: Props) {
   const [isAdding, setAdding] = useState(false);
-  // A saved card could keep neither.
+  // A saved card cannot store an audience or a raw report configuration.
   if (place.audience !== undefined || place.config !== undefined) return null;
   return (
     <>

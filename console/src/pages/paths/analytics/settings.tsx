@@ -42,7 +42,10 @@ export async function create(workspace: string, all: readonly Dashboard[], title
   go({ page: "analytics", name });
 }
 
-/** The buttons that create a dashboard. One on emails is offered until the workspace has a card on them. */
+/**
+ * The buttons that create a dashboard. The ready-made email dashboard is offered until some dashboard has an emails
+ * card.
+ */
 export function NewDashboard({ workspace }: { workspace: string }) {
   const all = useDashboards(workspace).data?.dashboards;
   const [isOpen, setOpen] = useState(false);
