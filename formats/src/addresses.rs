@@ -43,7 +43,7 @@ impl AddressList {
         collect(SuppressionFile::open(path, &options(column, reason))?)
     }
 
-    /// The same from bytes.
+    /// Like [`AddressList::open`], for a file in memory.
     ///
     /// # Errors
     /// As for [`AddressList::open`].

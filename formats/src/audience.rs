@@ -37,7 +37,7 @@ pub struct AudienceFile {
     table: Table,
     rows: usize,
     profiles: Vec<Profile>,
-    /// The decimal mark on which all columns of numbers agree.
+    /// Whether the decimal separator is a comma; `None` unless the file's numeric columns agree.
     decimal_comma: Option<bool>,
     consent: ConsentReader,
     options: ListOptions,
@@ -110,7 +110,8 @@ impl AudienceFile {
         )
     }
 
-    /// The same, with answers about consent columns. Refusals of phone messages count only if `channels` includes those.
+    /// Like [`AudienceFile::from_bytes`], with the user's answers about consent columns. Phone opt-outs exclude a person
+    /// only if `channels` includes the phone.
     ///
     /// # Errors
     /// As for [`AudienceFile::from_bytes`].
@@ -129,7 +130,7 @@ impl AudienceFile {
         AudienceFile::from_upload(bytes.into(), options)
     }
 
-    /// The same, with all options.
+    /// Like [`AudienceFile::from_bytes`], with the full set of options.
     ///
     /// # Errors
     /// As for [`AudienceFile::from_bytes`].
@@ -150,7 +151,8 @@ impl AudienceFile {
         input.options.sheet.clone_from(&options.sheet);
         input.options.decimal_comma = options.decimal_comma == Some(true);
         let mut table = match options.purpose {
-            // Programs for earlier releases give no name, and expect only the file's own columns.
+            // Clients written for earlier releases send no file name, and do not expect the status column that `of_export`
+            // can add.
             ListPurpose::Unspecified if options.name.is_empty() => Table::of_people(input)?,
             _ => Table::of_export(input, &options.name)?,
         };
@@ -181,7 +183,7 @@ impl AudienceFile {
             .next()
             .filter(|first| marks.all(|mark| mark == *first));
         let channels = &mut options.channels;
-        // A journey without messages of its own may hand people on to one that has some.
+        // Check consent even if the journey sends no messages, because it may pass people to a journey that does.
         if !channels.email && !channels.phone {
             channels.email = true;
             channels.phone =

@@ -171,7 +171,7 @@ impl Writer {
     }
 }
 
-/// The rows that an export has of one chain.
+/// The range of one hash chain that an export contains. Each shard has its own chain, as does the catalog.
 #[derive(Clone, Debug)]
 pub struct Chain {
     /// The number of the first row.

@@ -67,9 +67,9 @@ pub(super) fn text(cell: &[u8]) -> Result<Cow<'_, str>, &'static str> {
     )
 }
 
-/// The text of a workbook's formula that has no saved result.
+/// The marker that replaces a workbook formula with no saved result.
 pub(super) const UNCALCULATED: &str = "#UNCALCULATED";
-/// The text of a workbook's error that is not one of the usual ones.
+/// The marker for any workbook error that has no entry of its own in [`ERRORS`].
 pub(super) const OTHER_ERROR: &str = "#ERROR!";
 #[rustfmt::skip]
 const ERRORS: [&str; 10] = [
@@ -80,13 +80,14 @@ pub(super) fn is_error(cell: &str) -> bool {
     cell.starts_with('#') && ERRORS.contains(&cell)
 }
 
-/// Whether a workbook's cell has an error or an uncalculated formula instead of a value. Such cells keep a text, because
-/// an empty cell in a consent column can mean permission.
+/// Whether a workbook's cell has an error or an uncalculated formula instead of a value. Such cells hold a marker rather
+/// than being left empty, because an empty cell in a consent column can mean permission.
 pub(super) fn is_unavailable(cell: &str) -> bool {
     cell == UNCALCULATED || is_error(cell)
 }
 
-/// The value of a workbook's cell. An error is a missing value, but a formula has one that must not be lost.
+/// Reads a workbook cell. An error such as `#N/A` counts as empty. An uncalculated formula is rejected, because treating it
+/// as empty would silently lose its value.
 pub(super) fn workbook_value(cell: &str) -> Result<&str, &'static str> {
     match cell {
         UNCALCULATED => Err(

@@ -21,7 +21,7 @@ pub(super) struct EventRows {
     number: u64,
     notes: Notes,
     pub(super) types: Types,
-    /// The source of the first event that has one, where the mapping gives all another.
+    /// The first `source` in the file. Tracked only if the mapping overrides the events' sources.
     first: Option<String>,
 }
 
@@ -66,8 +66,8 @@ impl EventRows {
         }))
     }
 
-    /// The id, with the mapping's source for all. Only source and id together tell events apart: where they have several
-    /// sources, the ids of all but the first source name theirs.
+    /// Returns the event's signal ID. CloudEvents IDs are unique only within a source, so if the mapping overrides the
+    /// source, events from any source but the file's first get a hash of their original source appended.
     fn id(&self, event: &Map<String, Value>) -> Result<String, RowError> {
         let id = text(event, "id")?;
         let own = event.get("source").and_then(Value::as_str);
@@ -96,7 +96,7 @@ impl EventRows {
                 format!("the {what} is {}, expected an object", kind_of(&event)),
             ));
         };
-        // the specification: what is null is as if it were not there
+        // The CloudEvents specification treats a null attribute as absent.
         event.retain(|_, value| !value.is_null());
         unpack(&mut event)?;
         if !event.contains_key("specversion") {
@@ -241,7 +241,7 @@ fn is_json_object(text: &str) -> bool {
     text.trim_start().starts_with('{') && serde_json::from_str::<IgnoredAny>(text).is_ok()
 }
 
-/// Letters that are written as two signs, as some systems do with accents, as those of one.
+/// Normalises text to Unicode NFC, so that a letter followed by a combining accent equals the precomposed letter.
 pub(super) fn composed(json: Cow<'_, [u8]>) -> Cow<'_, [u8]> {
     match std::str::from_utf8(&json) {
         Ok(text) if !text.is_ascii() && !is_nfc(text) => {

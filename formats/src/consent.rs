@@ -80,7 +80,8 @@ impl ConsentReader {
         }
     }
 
-    /// Raises the questions that depend on all rows and columns.
+    /// Call after the last row. If no column covers email consent, asks about indirect evidence, such as a consent date that
+    /// only some people have.
     pub fn finish(&mut self) {
         if self.has_column_for(Channel::All) || self.has_column_for(Channel::Email) {
             return;
@@ -113,8 +114,9 @@ impl ConsentReader {
         }
     }
 
-    /// Asks before email addresses are left off the suppression list on weak evidence. A list of opt-outs can also say who
-    /// bounced, who takes calls, or when each person had subscribed. `has_reasons` is whether its rows have reasons for listing.
+    /// Asks the user before weak evidence of consent keeps email addresses off the suppression list. In a file where
+    /// everyone has opted out, "Bounced: no" or an old subscription date must not be read as permission. `has_reasons` says
+    /// that the file or the user gives a reason for suppression.
     pub fn confirm_skipping(&mut self, has_reasons: bool) {
         let refuses_anyone = self
             .columns

@@ -11,12 +11,12 @@ use unicode_normalization::UnicodeNormalization as _;
 #[derive(Default)]
 #[doc(hidden)]
 pub struct Course {
-    /// The last row of each customer, by how its key is read without regard to capitals.
+    /// Each customer's previous row, by a hash of their key that ignores case and trailing dots.
     last: HashMap<u64, Last>,
     forward: u64,
     backward: u64,
     ties: u64,
-    /// A customer whose key is there in other letters too.
+    /// The first key found to differ from another only in case, Unicode form or trailing dots.
     alike: Option<Identifier>,
     people: Option<Arc<People>>,
     /// The time of the last row of each group of `people`.
@@ -25,7 +25,7 @@ pub struct Course {
 
 struct Last {
     time: Option<i64>,
-    /// The key as it is.
+    /// A hash of the key's exact spelling.
     key: u64,
 }
 
@@ -36,7 +36,7 @@ fn hash(name: &str, value: &str) -> u64 {
 }
 
 impl Course {
-    /// Starts a scan. With `people`, connected rows count as those of one customer.
+    /// Starts a scan. With `people`, rows whose identifiers are linked count as one customer's.
     pub fn of(people: Option<Arc<People>>) -> Course {
         Course {
             people,
@@ -44,7 +44,6 @@ impl Course {
         }
     }
 
-    /// Looks at the next row.
     pub fn see(&mut self, signal: &Signal) {
         let by_key = self.previous_time(signal);
         let Some(now) = signal.wire.time else { return };
@@ -68,7 +67,7 @@ impl Course {
         } else {
             value.nfkc().flat_map(char::to_lowercase).collect()
         };
-        // of an address, capitals do not count
+        // Email addresses are case-insensitive.
         let key = hash(name, if name == "email" { &folded } else { value });
         let time = signal.wire.time;
         let last = match self.last.entry(hash(name, folded.trim_end_matches('.'))) {
@@ -89,7 +88,7 @@ impl Course {
         before
     }
 
-    /// How many rows are earlier than the row before them of the same customer.
+    /// How many rows have an earlier time than the same customer's previous row.
     pub fn backward(&self) -> u64 {
         self.backward
     }
@@ -99,13 +98,13 @@ impl Course {
         self.ties
     }
 
-    /// Whether the newest row comes first, so that of rows with equal times the later one is the earlier. A shuffled file
-    /// goes backwards about as often as forwards, and does not count.
+    /// Whether the file is sorted newest first, in which case rows with equal times are also in reverse order. A shuffled
+    /// file goes backwards about as often as forwards, and does not count.
     pub fn is_newest_first(&self) -> bool {
         self.backward > 2 * self.forward
     }
 
-    /// What the user should know of the customers.
+    /// A warning if two customer keys look like different spellings of the same key.
     pub fn note(&self) -> Option<String> {
         let alike = self.alike.as_ref()?;
         Some(format!(

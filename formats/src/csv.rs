@@ -22,7 +22,7 @@ use std::collections::VecDeque;
 /// The source of rows whose mapping names none.
 const SOURCE: &str = "import";
 
-/// How much of a file tells it from others.
+/// If rows have neither an ID nor a time, this many bytes after the header are hashed into their IDs to distinguish files.
 const BEGIN: u64 = 64 << 10;
 
 pub(super) struct CsvRows {
@@ -30,9 +30,9 @@ pub(super) struct CsvRows {
     mapping: ReadSettings,
     columns: Columns,
     pub(super) types: Types,
-    /// Where no column has them.
+    /// Generates row IDs if the mapping has no ID column.
     ids: Option<RowIds>,
-    /// That of the row that was read last.
+    /// The generated ID of the current row.
     id: String,
     number: u64,
     /// In a table with stage columns, the current row's remaining events, and the number of events before them.
@@ -46,7 +46,7 @@ pub(super) struct CsvRows {
 }
 
 impl CsvRows {
-    /// `name`: that of the file.
+    /// Finds the header and prepares to read the rows. `name` is the file's name.
     pub fn new(opened: Opened, mapping: &ReadSettings, name: &str) -> Result<CsvRows, OpenError> {
         let Opened {
             reader,
@@ -81,7 +81,7 @@ impl CsvRows {
         let ids = match (&mapping.id, &mapping.time) {
             _ if mapping.without_ids => None,
             (Some(_), _) => None,
-            // rows with a time are the same rows in another file
+            // Timestamped rows get the same IDs in any file, so that overlapping exports are deduplicated.
             (None, Some(_)) => Some(RowIds::new(&[])),
             (None, None) if has_stages => Some(RowIds::new(&[])),
             (None, None) => {
@@ -135,14 +135,15 @@ impl CsvRows {
             .map_err(|e| format!("after row {}: cannot continue reading: {e}", self.number))?;
         if more {
             self.number += 1;
-            // Only the first identifier is normalised, because a row must keep its ID while it keeps its customer.
+            // Hash a numeric customer key as `1001` even if it is written `1001.0`. Other cells are hashed as written, so
+            // that `:number` changes a row's ID only if it also changes the row's customer key.
             let key = self.columns.customer[0];
             let whole = match self.columns.ids[0].form {
                 Some(Form::Number) => self.text(key).ok().and_then(|text| whole_number(&text)),
                 _ => None,
             };
             if let Some(ids) = self.ids.as_mut().filter(|_| self.columns.stages.is_empty()) {
-                // a column without a name holds the numbers of the rows, which differ from export to export
+                // Leave unnamed columns out of the ID. They usually hold row numbers, which differ between exports.
                 let names = self
                     .columns
                     .names
@@ -170,7 +171,7 @@ impl CsvRows {
         Ok(more)
     }
 
-    /// Whether nothing tells a row from an equal one in another file.
+    /// Whether rows have neither an ID nor a time, so that a repeat in another file cannot be told from a new event.
     pub fn are_alike(&self) -> bool {
         self.mapping.id.is_none() && self.mapping.time.is_none() && self.columns.stages.is_empty()
     }
@@ -305,7 +306,8 @@ impl CsvRows {
                 text => text.and_then(|text| self.mapping.time(heading, &text)),
             };
             events.push(time.map(|time| {
-                // The row's other cells change as it moves on, so the ID must not depend on them.
+                // A record's other cells change between exports as it moves through the stages, so the ID must not depend on
+                // them.
                 let event = format!("{}\n{time}", stage.activity);
                 let id = match (&row_id, &mut self.ids) {
                     (Some(id), _) => names::signal_id(format!("{id}-{}", names::hash(&event))),
@@ -340,10 +342,10 @@ impl CsvRows {
             (Some(constant), _) => constant.clone(),
             (None, Some(column)) => {
                 let kind = format!("{}{}", self.mapping.prefix, self.filled(column)?);
-                // a blank that keeps words on one line, as web pages and word processors have them
+                // Text copied from web pages and word processors often has non-breaking spaces.
                 self.types.name(kind.replace('\u{a0}', " "))
             }
-            // `Columns::new` refuses a mapping without either
+            // Unreachable: `Columns::new` requires a type column or a constant type.
             (None, None) => String::new(),
         };
         self.complete(Signal::with_id(kind, id))
@@ -415,7 +417,7 @@ impl CsvRows {
         Ok(text)
     }
 
-    /// The object of these columns; a column without text is left out, for nothing is known of it.
+    /// Builds a JSON object from these columns, omitting empty cells. Returns `None` if no cell has a value.
     fn object(&self, fields: &[Field]) -> Result<Option<Vec<u8>>, RowError> {
         let mut json: Vec<u8> = Vec::new();
         for field in fields {

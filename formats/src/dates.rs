@@ -4,10 +4,10 @@
 use super::mapping::DateOrder;
 use jiff::Timestamp;
 
-/// What to do where no option helps.
+/// Advice for errors that no command-line option can resolve.
 const SAVE: &str = "format the column as yyyy-mm-dd hh:mm:ss and save the file again";
 
-/// English names, each known by three or more of its letters.
+/// English month names. Any prefix of three or more letters matches.
 const MONTHS: [&str; 12] = [
     "january",
     "february",
@@ -32,18 +32,18 @@ const WEEKDAYS: [&str; 7] = [
     "sunday",
 ];
 
-/// A time in the form of the standard.
+/// A time normalised to ISO 8601.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Usual {
     /// `2026-03-05T21:30`, with its offset if it has one.
     pub text: String,
-    /// Letters for its zone, `PST`, which only a zone that is known gives a meaning.
+    /// A time zone abbreviation such as `PST`. It is ambiguous until it is checked against the mapping's zone.
     pub zone: Option<String>,
 }
 
-/// The same time in that form; `None` if it is nothing like a time. An error says what is ambiguous.
+/// Normalises a time to ISO 8601. Returns `None` if the text does not look like a time, and an error if it is ambiguous.
 pub(super) fn usual(text: &str, order: Option<DateOrder>) -> Result<Option<Usual>, String> {
-    // as .NET writes times into JSON
+    // .NET writes times in JSON as `/Date(1772703000250)/`.
     let text = text
         .strip_prefix("/Date(")
         .and_then(|text| text.strip_suffix(")/"))
@@ -64,7 +64,7 @@ pub(super) fn usual(text: &str, order: Option<DateOrder>) -> Result<Option<Usual
     }
     let mut parts = Parts::default();
     for word in text.split(|c: char| c.is_whitespace() || c == ',') {
-        // what programs write behind the offset in brackets is its name
+        // Ignore a zone name in parentheses, as in `GMT+0100 (Central European Time)`.
         if word.starts_with('(') {
             break;
         }
@@ -83,7 +83,7 @@ pub(super) fn usual(text: &str, order: Option<DateOrder>) -> Result<Option<Usual
 fn unix(text: &str) -> Option<Timestamp> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
-    // from 2001 to 2033; later ones may be a date without marks
+    // A leading 1 covers 2001 to 2033. A number that starts with 2 could be a compact date such as 2026031409.
     if !whole.starts_with('1') || !digits(whole) || !digits(fraction) {
         return None;
     }
@@ -119,25 +119,25 @@ fn compact(text: &str) -> Option<String> {
         .map(|local| local.to_string())
 }
 
-/// What the words of a time say.
+/// The components of a date and time that have been parsed so far.
 #[derive(Default)]
 struct Parts {
     /// Day, month and year in the order of the text, each with the number of its digits.
     numbers: Vec<(u16, usize)>,
-    /// What is between them.
+    /// The separator between the numbers: `/`, `.` or `-`.
     mark: Option<char>,
-    /// The month where it is a name, and how many numbers are before it.
+    /// The month, if given by name, and how many numbers precede it.
     month: Option<(u16, usize)>,
-    /// `9:30:15`.
+    /// The time of day, such as `9:30:15`.
     clock: Option<String>,
-    /// 12 for the afternoon.
+    /// The hours to add on a 12-hour clock: 0 for AM and 12 for PM.
     half: Option<u8>,
     offset: Option<String>,
     zone: Option<String>,
 }
 
 impl Parts {
-    /// Takes a word of the text. `false`: no time has such a word.
+    /// Parses the next word. Returns `false` if it cannot be part of a date or time.
     fn take(&mut self, word: &str) -> bool {
         let small = word.to_ascii_lowercase();
         // `05/Mar/2026:09:30:00`, as web servers write it
@@ -153,7 +153,7 @@ impl Parts {
             return self.clock(&small);
         }
         if digits {
-            // 05/03/2026T09:30
+            // A `T` may join the date and time, as in `05/03/2026T09:30`.
             return match small
                 .split_once('t')
                 .filter(|(_, clock)| clock.contains(':'))
@@ -170,7 +170,7 @@ impl Parts {
         match word {
             "am" | "a.m." | "a.m" | "a." => self.half = Some(0),
             "pm" | "p.m." | "p.m" | "p." => self.half = Some(12),
-            // the rest of `p. m.`
+            // The second word of `p. m.` or `a. m.`
             "m." if self.half.is_some() => {}
             "at" | "um" | "uhr" | "kl" | "kl." => {}
             "z" | "utc" | "gmt" => self.offset = Some("Z".to_owned()),
@@ -185,7 +185,7 @@ impl Parts {
         true
     }
 
-    /// `+0100`, `gmt+1`.
+    /// Parses a UTC offset such as `+0100` or `gmt+1`.
     fn offset(&mut self, word: &str) -> bool {
         let word = word.trim_start_matches("utc").trim_start_matches("gmt");
         let Some(sign) = word.chars().next().filter(|c| matches!(c, '+' | '-')) else {
@@ -200,7 +200,7 @@ impl Parts {
         true
     }
 
-    /// `9:30`, `9.30`, and with what may be written to it: `9:30pm`, `09:30+01:00`.
+    /// Parses a time of day such as `9:30` or `9.30`, including any suffix, as in `9:30pm` or `09:30+01:00`.
     fn clock(&mut self, word: &str) -> bool {
         let end = word
             .find(|c: char| !c.is_ascii_digit() && !matches!(c, ':' | '.'))
@@ -218,7 +218,7 @@ impl Parts {
         rest.is_empty() || self.word(rest)
     }
 
-    /// One or more of day, month and year, with marks between them.
+    /// Parses one or more of day, month and year, separated by `/`, `.` or `-`.
     fn date(&mut self, word: &str) -> bool {
         let mark = |c: char| matches!(c, '/' | '.' | '-');
         self.mark = self.mark.or_else(|| word.chars().find(|c| mark(*c)));
@@ -250,7 +250,7 @@ impl Parts {
             ([day, last], Some((month, _))) => Some((year(*last), month, day.0)),
             ([(first, 4), month, day], None) => Some((*first, month.0, day.0)),
             ([first, second, third], None) => {
-                // with points the day is always before the month
+                // Dotted dates such as 05.03.2026 are day-first by convention.
                 let order =
                     order.or((self.mark == Some('.') && third.1 == 4).then_some(DateOrder::Day));
                 match order {
@@ -301,7 +301,7 @@ impl Parts {
     }
 }
 
-/// Which name it is, from 1.
+/// The 1-based position of the name that `word` spells or abbreviates to at least three letters.
 fn name(word: &str, names: &[&str]) -> Option<u16> {
     let word = word.trim_end_matches('.');
     let at = names

@@ -20,7 +20,7 @@ use sojourn_journey::value::Value as JourneyValue;
 const LEAP_YEAR: i16 = 2000;
 /// Longer cells are not dates.
 const DATE_BYTES: usize = 100;
-/// The rows with attributes that [`TextDates`] examines.
+/// [`TextDates`] examines at most this many rows that have attributes.
 const EXAMINED_ROWS: usize = 1_000;
 #[rustfmt::skip]
 const BIRTH_WORDS: [&str; 8] = ["birth", "born", "dob", "bday", "geburt", "geboorte", "naissance", "nacimiento"];
@@ -113,7 +113,7 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
             .map_err(|_| invalid())?;
     }
     Ok(match time {
-        // A date entry keeps the day on which such a time is written, so its offset must stay.
+        // Keep the offset: a journey that starts on this date uses the day as written, which converting to UTC could change.
         _ if pieces.offset().is_some() => Some(pieces.to_string()),
         None => stored_form(&day.to_string()),
         Some(time) if mapping.zone.is_none() && !has_zone => {
@@ -128,7 +128,7 @@ pub(crate) fn read(mapping: &Mapping, heading: &str, text: &str) -> Result<Optio
     })
 }
 
-/// The day or moment that journeys read in a text, in ISO 8601.
+/// Parses a date or timestamp as journeys do, and returns it in ISO 8601. Returns `None` if it is invalid or a placeholder.
 fn stored_form(text: &str) -> Option<String> {
     let date = reading::date(&JourneyValue::String(text.to_owned()), &TimeZone::UTC).ok()?;
     match date.instant {
@@ -185,7 +185,7 @@ impl Orders {
         let example = match leading_numbers(text) {
             Some((13.., ..=12, ..)) => &mut self.day,
             Some((..=12, 13.., ..)) => &mut self.month,
-            // With points, the day comes first.
+            // Dotted dates are day-first by convention, so only `/` and `-` are ambiguous.
             Some((first @ ..=12, second, '/' | '-', _)) if first != second => &mut self.either,
             _ => return,
         };

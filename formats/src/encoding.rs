@@ -10,7 +10,7 @@ use std::io::{self, BufRead, Read};
 pub(super) struct Decoded<R> {
     raw: R,
     form: Form,
-    /// What the text says of itself, where that is one byte for each character.
+    /// The single-byte encoding named in an XML declaration, if any.
     declared: Option<&'static Encoding>,
     notes: Notes,
 }
@@ -27,15 +27,16 @@ struct Other {
     encoding: &'static Encoding,
     decoder: Decoder,
     text: String,
-    /// How much of it was taken.
+    /// The number of bytes of `text` already consumed.
     taken: usize,
     ended: bool,
     broken: bool,
 }
 
 impl<R: BufRead> Decoded<R> {
-    /// `encoding`: what the user says; a byte order mark knows better. What an XML declaration says comes after both, and after
-    /// the text itself where that is UTF-8: programs save it again and leave the declaration as it was.
+    /// Chooses the encoding. A byte order mark takes precedence over the user's `encoding`, and both over an XML
+    /// declaration. A declared single-byte encoding is also ignored if the text looks like UTF-8, because editors re-encode
+    /// files without updating the declaration.
     pub fn new(
         mut raw: R,
         encoding: Option<&'static Encoding>,
@@ -83,7 +84,7 @@ impl Form {
     }
 }
 
-/// The encoding that an XML declaration names; `None` where it may be UTF-8.
+/// The encoding named in an XML declaration. Returns `None` if there is none, or if it is UTF-8 or evidently wrong.
 fn declared(start: &[u8]) -> io::Result<Option<&'static Encoding>> {
     let name = || {
         let text = start.trim_ascii_start().strip_prefix(b"<?xml")?;
@@ -97,7 +98,7 @@ fn declared(start: &[u8]) -> io::Result<Option<&'static Encoding>> {
         return Ok(None);
     };
     match Encoding::for_label_no_replacement(name.as_bytes()) {
-        // a declaration that can be read like this is not in UTF-16
+        // The declaration was just parsed as ASCII, so a claim of UTF-16 must be wrong.
         Some(encoding) if encoding == UTF_8 || !encoding.is_ascii_compatible() => Ok(None),
         Some(encoding) => Ok(Some(encoding)),
         None => Err(io::Error::new(
@@ -109,13 +110,13 @@ fn declared(start: &[u8]) -> io::Result<Option<&'static Encoding>> {
     }
 }
 
-/// Whether text that begins like this is UTF-8: more of its characters beyond ASCII are right than wrong.
+/// Whether a sample looks like UTF-8: it has at least as many valid non-ASCII characters as invalid sequences.
 fn is_utf8(start: &[u8]) -> bool {
     let (mut right, mut wrong) = (0, 0);
     let mut chunks = start.utf8_chunks().peekable();
     while let Some(chunk) = chunks.next() {
         right += chunk.valid().chars().filter(|c| !c.is_ascii()).count();
-        // the last character may go on behind what was read
+        // The sample may end in the middle of a character.
         let cut = chunks.peek().is_none()
             && std::str::from_utf8(chunk.invalid()).is_err_and(|e| e.error_len().is_none());
         wrong += usize::from(!chunk.invalid().is_empty() && !cut);
@@ -123,9 +124,8 @@ fn is_utf8(start: &[u8]) -> bool {
     right >= wrong
 }
 
-/// Whether text that is not UTF-8 looks like Windows-1252, and not like another encoding read as that: where most bytes
-/// beyond ASCII are side by side, words are Cyrillic, Greek or Asian ones, and signs or capitals inside of words are letters
-/// of Central Europe, DOS or older Macs.
+/// Whether text that is not UTF-8 is plausibly Windows-1252. Runs of non-ASCII bytes suggest Cyrillic, Greek or an Asian
+/// script instead. Symbols or capitals inside words suggest a Central European, DOS or classic Mac encoding.
 fn is_western(text: &[u8]) -> bool {
     let letter = |byte: u8| byte.is_ascii_alphabetic() || byte >= 0xc0;
     let (mut beyond, mut pairs) = (0, 0);
@@ -188,7 +188,7 @@ impl Other {
                 self.ended,
             );
             raw.consume(read);
-            // what comes before it is good
+            // Return the valid text first, and report the malformed bytes once it has been consumed.
             self.broken = matches!(result, DecoderResult::Malformed(..));
             self.ended &= !self.broken;
         }

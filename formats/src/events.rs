@@ -5,24 +5,25 @@
 
 use std::io::{BufRead, Read as _};
 
-/// The longest value: far above what a server takes, so that its answer comes first.
+/// The maximum size of a value in bytes. It is far above the server's limit, so that an oversized event normally fails on
+/// its own instead of stopping the import.
 const LONGEST: u64 = 16 << 20;
 
 pub(super) struct Events {
     reader: Box<dyn BufRead + Send>,
     form: Option<Form>,
-    /// The value, with blanks around it.
+    /// The current value, including surrounding whitespace.
     buffer: Vec<u8>,
-    /// The line on which it begins.
+    /// The line on which the current value starts.
     begin: u64,
-    /// How many line ends were read.
+    /// The number of newlines read so far.
     ends: u64,
 }
 
 #[derive(Clone, Copy, PartialEq)]
 enum Form {
     Lines,
-    /// Values that may go on over lines; the line on which the array began that they are in.
+    /// Values may span lines. Holds the line on which the enclosing array starts, if there is one.
     Values(Option<u64>),
 }
 
@@ -40,16 +41,16 @@ impl Events {
     /// The value that was read last.
     pub fn text(&self) -> &[u8] {
         let text = self.buffer.trim_ascii();
-        // lines of an array without its brackets
+        // Allow a trailing comma, as in lines copied from an array.
         text.strip_suffix(b",").unwrap_or(text)
     }
 
-    /// The line on which it begins, from 1.
+    /// The 1-based line on which the current value starts.
     pub fn line(&self) -> u64 {
         self.begin
     }
 
-    /// What a value is called.
+    /// The word for a value in error messages.
     pub fn what(&self) -> &'static str {
         match self.form {
             Some(Form::Values(_)) => "event",
@@ -81,7 +82,7 @@ impl Events {
             .map_err(|e| format!("after line {ends}: cannot continue reading: {e}"))
     }
 
-    /// Passes over blanks; the next byte, if there is one.
+    /// Skips whitespace, and returns the next byte without consuming it.
     fn peek(&mut self) -> Result<Option<u8>, String> {
         loop {
             let bytes = self.fill()?;
@@ -96,7 +97,7 @@ impl Events {
         }
     }
 
-    /// An array, or an object that goes on after its first line, is no JSON Lines.
+    /// Detects the layout. A file is JSON Lines unless it starts with an array or a multi-line object.
     fn look(&mut self) -> Result<Form, String> {
         let first = self.peek()?;
         let text = self.fill()?;
@@ -109,7 +110,7 @@ impl Events {
         Ok(match first {
             Some(b'[') => Form::Values(None),
             Some(b'{') if goes_on() == Some(true) => Form::Values(None),
-            // the line ends of old Macs
+            // `next_line` cannot split on the lone carriage returns of classic Mac OS.
             Some(b'{') if text.contains(&b'\r') && !text.contains(&b'\n') => Form::Values(None),
             _ => Form::Lines,
         })
@@ -179,7 +180,7 @@ impl Events {
             let mut taken = 0;
             for byte in bytes {
                 let outside = depth == 0 && !quoted;
-                // what follows a value without brackets
+                // A top-level scalar has no closing bracket, so it ends at the next delimiter.
                 if outside
                     && matches!(byte, b',' | b']' | b' ' | b'\t' | b'\r' | b'\n')
                     && self.buffer.len() + taken > 0

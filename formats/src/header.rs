@@ -16,12 +16,12 @@ pub(super) struct Header {
     pub index: usize,
 }
 
-/// The mapping with numbers for names.
+/// A mapping whose column names have been resolved to indices.
 pub(super) struct Columns {
     pub names: Vec<String>,
-    /// Whether data has names in other letters than the file.
+    /// Whether any data key was changed from the file's capitalisation to the mapping's.
     pub respelled: bool,
-    /// How many have no name.
+    /// The number of columns without a heading.
     pub nameless: usize,
     pub id: Option<usize>,
     pub time: Option<usize>,
@@ -40,13 +40,13 @@ pub(super) struct Field {
     /// `"name":`, as it is written into the data.
     pub key: String,
     pub form: Form,
-    /// Whether the mapping gives the form.
+    /// Whether the mapping sets the type explicitly, as in `amount:number`.
     pub is_typed: bool,
     /// For a column that was detected to hold numbers: whether its decimals follow a comma.
     pub decimal_comma: Option<bool>,
 }
 
-/// What the text of a cell is.
+/// The data type that a cell is parsed as.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Form {
     Text,
@@ -56,7 +56,7 @@ pub(super) enum Form {
     Json,
 }
 
-/// What may follow the name of a column.
+/// The type suffixes that a column name can have in a mapping.
 pub(super) const FORMS: [(&str, Form); 4] = [
     (":text", Form::Text),
     (":number", Form::Number),
@@ -130,13 +130,13 @@ fn names(record: &csv::ByteRecord) -> Result<Vec<String>, OpenError> {
     Ok(names)
 }
 
-/// The text between quotes that did not count as such, because a blank was before them.
+/// Strips the quotes that the CSV parser leaves in a cell when a space precedes the opening quote.
 pub(super) fn unquoted(text: &str) -> Option<&str> {
     let inner = text.strip_prefix('"')?.strip_suffix('"')?;
     (!inner.contains('"')).then(|| inner.trim())
 }
 
-/// As one says it.
+/// The separator's name for error messages.
 pub(super) fn separator_name(separator: u8) -> String {
     match separator {
         b',' => "comma".to_owned(),
@@ -146,7 +146,7 @@ pub(super) fn separator_name(separator: u8) -> String {
     }
 }
 
-/// The column of this name, or the only one whose name differs in nothing but the case of its letters.
+/// Finds the one column with this name, falling back to a case-insensitive match. `key` is the flag to mention in errors.
 pub(super) fn find(names: &[String], key: &str, name: &str) -> Result<usize, String> {
     let columns = |same: &dyn Fn(&str) -> bool| -> Vec<usize> {
         (0..names.len()).filter(|at| same(&names[*at])).collect()
@@ -230,7 +230,7 @@ impl Columns {
             .iter()
             .map(|i| find(&names, "customer", &i.value))
             .collect::<Result<Vec<_>, _>>()?;
-        // a name that is listed is written as in the list, so that journeys find it however the file writes it
+        // Listed columns keep the mapping's spelling, so that journeys find them however the file capitalises them.
         let listed = |key: &str, list: &[String], form: Form| {
             list.iter()
                 .map(|name| {
@@ -247,7 +247,8 @@ impl Columns {
                 })
                 .collect::<Result<Vec<Field>, String>>()
         };
-        // the others are spelled as the mapping spells its own, for journeys do too
+        // If the file and the mapping capitalise names differently, unlisted columns follow the mapping too, as journeys
+        // will expect.
         let case =
             Case::of(mapping).filter(|_| !mapping.columns().all(|c| names.iter().any(|n| n == c)));
         let spelled = |name: &str| case.map_or(name.to_owned(), |case| case.apply(name));
@@ -309,7 +310,7 @@ impl Columns {
     }
 }
 
-/// How names are written.
+/// The capitalisation style of column names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Case {
     /// `town`
@@ -321,7 +322,7 @@ enum Case {
 }
 
 impl Case {
-    /// How a mapping writes the names of its columns, if it writes all in one way.
+    /// The style that all of the mapping's column names share, if any.
     fn of(mapping: &Mapping) -> Option<Case> {
         [Case::Small, Case::Capitals, Case::First]
             .into_iter()

@@ -34,9 +34,10 @@ use jiff::tz::TimeZone;
 use prost::Message as _;
 use sojourn_proto::v1;
 
-/// Events in one request.
+/// The maximum number of events in one request.
 pub const EVENTS: usize = 10_000;
-/// Bytes of all mapped events of one request, or of their errors. A mapping can copy the same value into each of them.
+/// The maximum total size of a request's mapped events and errors. Limiting the body is not enough, because a mapping can
+/// copy one large value into every event.
 const SIGNAL_BYTES: usize = 16 << 20;
 /// Bytes of an event that are kept to show what went wrong.
 const EXCERPT_BYTES: usize = 1 << 10;
@@ -66,9 +67,9 @@ pub struct Event {
     pub consents: Vec<Consent>,
     /// The parts of the event that were left out, and why.
     pub notes: Vec<String>,
-    /// The records that its customer gets or loses.
+    /// The external records, such as orders, to link to or unlink from the event's customer.
     pub links: Vec<Link>,
-    /// The records whose customer gets it, or a copy of it.
+    /// The external records that the event concerns. The event, or a copy, is routed to the customer linked to them.
     pub about: Option<About>,
     /// The person's ID in the sending application, and how it or their address has changed.
     pub person: Option<Person>,
@@ -112,7 +113,6 @@ pub struct Item {
 /// The events of one request, in order.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Items {
-    /// The events.
     pub items: Vec<Item>,
     /// Whether the request is a batch, even if it has only one event.
     pub is_batch: bool,
@@ -129,7 +129,8 @@ impl Items {
         }
     }
 
-    /// Takes the opt-outs from another document's reading of the same events, and the merges and addresses that they follow.
+    /// Replaces each event's opt-outs with those in `other`, which is the same request mapped by another hook document. Also
+    /// takes its merges and address changes, which determine whom the opt-outs apply to.
     pub fn replace_opt_outs(&mut self, other: Items) {
         self.follows_addresses = other.follows_addresses;
         for (item, other) in self.items.iter_mut().zip(other.items) {
@@ -170,7 +171,7 @@ impl Items {
                 event.signal.encoded_len() * (1 + usize::from(is_copied)) + addresses.sum::<usize>()
             }
             Err(Skip::Invalid(why)) => why.len(),
-            // These quote only the hook's own settings.
+            // These messages quote only the hook's settings, so a sender cannot inflate them.
             Err(Skip::Ignored(_) | Skip::Erased(_) | Skip::NoCustomer(_)) => 0,
         };
         if self.bytes > SIGNAL_BYTES {
@@ -189,7 +190,8 @@ impl Items {
         Ok(())
     }
 
-    /// Adds an event that may have more opt-outs than could be read. It is invalid, so that it can be replayed.
+    /// Adds an event that exceeded a limit before all its opt-outs were read. It is marked invalid, so that it can be
+    /// replayed.
     fn push_exceeded(
         &mut self,
         why: String,

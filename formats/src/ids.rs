@@ -6,14 +6,15 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 pub(super) struct RowIds {
-    /// What is hashed before each row.
+    /// The initial hash state for every row, seeded with the file's identity.
     begin: sha2::Sha256,
-    /// How often each row was there so far, by its hash.
+    /// How many times each row has appeared, by its hash.
     seen: HashMap<u64, u32>,
 }
 
 impl RowIds {
-    /// `file`: what tells this file from others, where the rows alone do not tell one day from another.
+    /// `file` is hashed into every ID. It distinguishes files whose rows have no times, and is empty if identical rows in
+    /// different files should get the same ID.
     pub fn new(file: &[&[u8]]) -> RowIds {
         let mut begin = sha2::Sha256::new();
         for part in file {
@@ -28,7 +29,7 @@ impl RowIds {
     /// The id of the next row with these cells.
     pub fn next<'a>(&mut self, cells: impl Iterator<Item = &'a [u8]>) -> String {
         let mut hash = self.begin.clone();
-        // a cell that is left out at the end is an empty one
+        // Ignore trailing empty cells, so that a row has the same ID with or without them.
         let mut empty = 0;
         for cell in cells.map(<[u8]>::trim_ascii) {
             if cell.is_empty() {
@@ -58,7 +59,7 @@ impl RowIds {
     }
 }
 
-/// Whether an ID looks like one of these, which only identical rows share.
+/// Whether an ID looks as if [`RowIds`] generated it. Only identical rows share such an ID.
 pub(super) fn is_derived(id: &str) -> bool {
     let hash = id.strip_prefix("row-").and_then(|rest| rest.get(..24));
     hash.is_some_and(|hash| hash.bytes().all(|byte| byte.is_ascii_hexdigit()))

@@ -106,7 +106,7 @@ impl RowError {
 }
 
 impl RowError {
-    /// The same of a JSON body, which has no columns.
+    /// Formats the error for a JSON body, without the word "column".
     pub fn in_body(&self) -> String {
         match self.column.as_str() {
             "" => self.message.clone(),
@@ -146,10 +146,10 @@ enum Rows {
 /// Why a file cannot be read at all.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum OpenError {
-    /// The file: it is not there, is empty, is no text.
+    /// The file is missing, empty or unreadable.
     #[error("{0}")]
     File(String),
-    /// The mapping: it does not fit what the file holds.
+    /// The mapping does not match the file's contents.
     #[error("{0}")]
     Mapping(String),
 }
@@ -231,7 +231,7 @@ impl Reader {
         })
     }
 
-    /// The same from bytes, in this format.
+    /// Like [`Reader::open`], for a file in memory with a known format.
     ///
     /// # Errors
     /// As [`Reader::open`].
@@ -245,10 +245,10 @@ impl Reader {
         settings.open_bytes("", bytes.into())
     }
 
-    /// The next row; `None` at the end.
+    /// Returns the next row, or `None` at the end.
     ///
     /// # Errors
-    /// When the file cannot be read on: a broken disk, a truncated gzip file.
+    /// Reading cannot continue, for example after an I/O error or in a truncated gzip file.
     pub fn next_row(&mut self) -> Result<Option<Row>, String> {
         let row = match &mut self.rows {
             Rows::Csv(rows) => rows.next_row(),
@@ -285,7 +285,7 @@ impl Reader {
         }))
     }
 
-    /// Passes over the first rows without looking at what they say. Returns how many there were, fewer at the end.
+    /// Skips up to `count` rows, and returns how many were skipped.
     ///
     /// # Errors
     /// As [`Reader::next_row`].
@@ -309,7 +309,7 @@ impl Reader {
         self.notes.routine()
     }
 
-    /// What the user should know of how the rows so far were read, such as an encoding that was guessed.
+    /// Notes for the user about how the rows so far were read, such as a guessed encoding.
     pub fn notes(&self) -> Vec<String> {
         let mut notes = self.notes.all();
         notes.extend(self.placeholders.note());
@@ -344,7 +344,7 @@ impl Reader {
         matches!(self.rows, Rows::Csv(_) | Rows::Records(_))
     }
 
-    /// Whether nothing tells a row of this file from an equal one in another: there is neither an id nor a time.
+    /// Whether rows have neither an ID nor a time, so that a repeat in another file cannot be told from a new event.
     pub fn are_rows_alike(&self) -> bool {
         match &self.rows {
             Rows::Csv(rows) => rows.are_alike(),
@@ -353,7 +353,7 @@ impl Reader {
         }
     }
 
-    /// Whether a field of the signals' data has held times. An event log says so only with
+    /// Whether a data field holds times. For XES and OCEL logs, this covers the rows read so far, and is tracked only with
     /// [`ReadSettings::case_attributes`].
     #[doc(hidden)]
     pub fn is_time_field(&self, name: &str) -> bool {
@@ -364,18 +364,18 @@ impl Reader {
         }
     }
 
-    /// Bytes of the file read so far, as they lie on the disk (compressed where it is).
+    /// The number of bytes read from the file so far, before decompression.
     pub fn bytes_read(&self) -> u64 {
         self.read.load(std::sync::atomic::Ordering::Relaxed)
     }
 
-    /// The same number, for code that reads it from elsewhere.
+    /// A shared handle to the counter behind [`Reader::bytes_read`].
     #[doc(hidden)]
     pub fn counter(&self) -> Arc<AtomicU64> {
         self.read.clone()
     }
 
-    /// Bytes of the file; `None` when it is not known, as for the standard input.
+    /// The file's size in bytes; `None` if it is unknown, as for standard input.
     pub fn size(&self) -> Option<u64> {
         self.size
     }

@@ -24,13 +24,13 @@ const CASE: &str = "case";
 
 pub(super) struct LogRows {
     events: Events,
-    /// Read to see whether the file is a log at all.
+    /// The first event, which is read in advance to check that the file is an event log.
     first: Option<Event>,
     mapping: ReadSettings,
     data: Fields,
     attributes: Fields,
     pub(super) types: Types,
-    /// Where no attribute has them.
+    /// Generates event IDs if the mapping has no ID attribute.
     ids: Option<RowIds>,
     number: u64,
     notes: Notes,
@@ -52,7 +52,7 @@ impl Events {
         .map_err(|e| e.to_string())
     }
 
-    /// What is reported at the end.
+    /// Adds the warnings that are known only once the whole log has been read.
     fn note(&self, notes: &Notes) {
         if let Events::Ocel(log) = self
             && log.unknown_objects() > 0
@@ -74,7 +74,8 @@ impl LogRows {
         LogRows::new(Events::Xes(Xes::new(reader)), mapping, notes)
     }
 
-    /// Also gives the file as it was opened again. `reopen` does that, if it is possible.
+    /// Reads the log's objects, and starts a second pass for its events, using `reopen` if available. The returned
+    /// [`Opened`] has the byte counter, size and notes of the second pass.
     pub fn ocel(
         opened: Opened,
         reopen: Option<&dyn Fn() -> io::Result<Opened>>,
@@ -128,7 +129,7 @@ impl LogRows {
         })
     }
 
-    /// The next event, and the id that is made of it.
+    /// Returns the next event and the ID generated from its content, which is empty if IDs are not generated.
     fn advance(&mut self) -> Result<Option<(Event, String)>, String> {
         let event = match self.first.take() {
             Some(event) => event,
@@ -171,14 +172,14 @@ impl LogRows {
 
     fn signal(&mut self, event: &Event, made: String) -> Result<Signal, RowError> {
         let mapping = &self.mapping;
-        // reports compare texts as they are
+        // Path reports set `keep_types` and compare names verbatim, so their names are not trimmed or normalised.
         let exact = |key: &str| match mapping.keep_types {
             true => filled(event, key).map(Cow::Borrowed),
             false => name(event, key),
         };
         let id = match &mapping.id {
             Some(key) => match (name(event, key)?, event.get(key::CASE), &self.events) {
-                // each case has the event once
+                // An OCEL event is repeated for each case that it relates to, so each copy needs its own ID.
                 (id, Some(case), Events::Ocel(_)) => format!("{id}-{}", names::hash(&case.text)),
                 (id, _, _) => id.into_owned(),
             },
@@ -239,7 +240,7 @@ fn filled<'a>(event: &'a Event, key: &str) -> Result<&'a str, RowError> {
     }
 }
 
-/// The same without the blanks around it.
+/// Like [`filled`], but trims the text and normalises it to NFC.
 fn name<'a>(event: &'a Event, key: &str) -> Result<Cow<'a, str>, RowError> {
     filled(event, key).map(|text| composed(text.trim()))
 }

@@ -53,104 +53,104 @@ pub enum DateOrder {
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MappingFile {
-    /// `csv`, `cloudevents`, `xes` or `ocel`; else by the file's name.
+    /// `csv`, `cloudevents`, `xes` or `ocel`. By default, it is inferred from the file name.
     pub format: Option<Format>,
-    /// The column of the signal's id.
+    /// The column that holds the signal ID.
     pub id: Option<String>,
-    /// The column of its time.
+    /// The column that holds the signal's time.
     pub time: Option<String>,
-    /// The column of the time of day, where `time` has only the date.
+    /// The column that holds the time of day, if `time` has only the date.
     pub time_of_day: Option<String>,
     /// The time zone of times without an offset: `Europe/Amsterdam`.
     pub time_zone: Option<String>,
     /// The source of all signals.
     pub source: Option<String>,
-    /// The column of the type.
+    /// The column that holds the signal type.
     pub r#type: Option<String>,
-    /// Put before the column's text.
+    /// A prefix for the values of the type column.
     pub type_prefix: Option<String>,
     /// The type of all signals.
     pub type_const: Option<String>,
-    /// The type of the objects that are the customers, in OCEL.
+    /// The OCEL object type to treat as customers.
     pub object_type: Option<String>,
     /// `NAME=COLUMN`, the customer key first.
     #[serde(default)]
     pub customer: Vec<String>,
-    /// The columns that become data, as text, or what follows the name says: `amount:number`, `due:time`; all other columns
-    /// unless set.
+    /// The columns that become signal data; by default, all unmapped columns. Values are text unless the name has a type
+    /// suffix, as in `amount:number` or `due:time`.
     pub data: Option<Vec<String>>,
     /// The columns that become data and hold JSON.
     #[serde(default)]
     pub data_json: Vec<String>,
-    /// The columns that become attributes of the customer, as those of the data.
+    /// The columns that become customer attributes. They take the same type suffixes as `data`.
     #[serde(default)]
     pub attributes: Vec<String>,
-    /// What separates the columns: one character, or `tab`; else found in the header.
+    /// The column separator: one character, or `tab`. By default, it is detected from the header.
     pub separator: Option<String>,
-    /// The sign that makes a quote after it a part of the text, besides a second quote: a backslash.
+    /// The character that escapes a quote inside a quoted value, usually a backslash. Doubling the quote always works.
     pub escape: Option<String>,
-    /// The encoding of the text, such as `windows-1250`; else found in the text.
+    /// The text encoding, such as `windows-1250`. By default, it is detected.
     pub encoding: Option<String>,
-    /// What comes first in dates that do not begin with the year.
+    /// The order of day and month in dates that do not start with the year.
     pub date_order: Option<DateOrder>,
-    /// Whether decimals follow a comma in columns that are numbers; else such numbers are refused as may mean two things.
+    /// Whether numeric columns use a decimal comma. If unset, ambiguous numbers such as `1,250` are rejected.
     pub decimal_comma: Option<bool>,
 }
 
-/// Which column becomes which part of a signal, checked.
+/// A validated mapping from columns to signal fields.
 #[derive(Clone, Debug, Default)]
 pub struct Mapping {
-    /// What the file holds; `None`: by its name.
+    /// The file's format; `None` to infer it from the file name.
     pub format: Option<Format>,
-    /// The column of the id; `None`: an id made of the row's content.
+    /// The column that holds the signal ID; `None` to derive IDs from each row's content.
     pub id: Option<String>,
-    /// The column of the time; `None`: the signals happen when they arrive.
+    /// The column that holds the signal's time; `None` to use the time of arrival.
     pub time: Option<String>,
-    /// The column that is joined to that of the time by a blank, where a file has the date and the time of day apart.
+    /// The column that holds the time of day, if `time` has only the date. The two values are joined with a space.
     pub time_of_day: Option<String>,
     /// The zone of times without an offset.
     pub zone: Option<TimeZone>,
     /// The source of all signals; `None`: `import` for CSV, the event's own for CloudEvents.
     pub source: Option<String>,
-    /// The column of the type.
+    /// The column that holds the signal type.
     pub kind: Option<String>,
-    /// Put before it.
+    /// A prefix for the values of the type column.
     pub prefix: String,
     /// The type of all signals.
     pub constant: Option<String>,
-    /// The type of the objects that are the customers, in OCEL; `None`: the only one.
+    /// The OCEL object type to treat as customers. It can be `None` if the log has only one.
     pub object_type: Option<String>,
     /// Identifier name and column (or JSON path), the customer key first.
     pub customer: Vec<Identifier>,
-    /// The columns that become data; `None`: all others.
+    /// The columns that become signal data; `None` for all unmapped columns.
     pub data: Option<Vec<String>>,
     /// The columns that hold JSON.
     pub data_json: Vec<String>,
     /// The columns that become attributes.
     pub attributes: Vec<String>,
-    /// What separates the columns; `None`: what the header shows.
+    /// The column separator; `None` to detect it from the header.
     pub separator: Option<u8>,
-    /// The sign that makes a quote after it a part of the text.
+    /// The character that escapes a quote inside a quoted value, usually a backslash. Doubling the quote always works.
     pub escape: Option<u8>,
-    /// The encoding of the text; `None`: what the text shows.
+    /// The text encoding; `None` to detect it.
     pub encoding: Option<&'static encoding_rs::Encoding>,
-    /// What comes first in dates that do not begin with the year.
+    /// The order of day and month in dates that do not start with the year.
     pub date_order: Option<DateOrder>,
-    /// Whether decimals follow a comma in columns that are numbers, where that is known.
+    /// Whether numeric columns use a decimal comma. If unset, ambiguous numbers such as `1,250` are rejected.
     pub decimal_comma: Option<bool>,
-    /// Whether types are free text, as in reports on activities; else they are names that journeys can write.
+    /// Whether to keep activity names verbatim, as path reports do, instead of converting them to valid signal types.
     #[doc(hidden)]
     pub keep_types: bool,
-    /// Whether signals without an id stay without one; else it is made of the row's content.
+    /// Whether to leave IDs empty when there is no ID column, instead of deriving them from each row's content.
     #[doc(hidden)]
     pub without_ids: bool,
 }
 
 impl Mapping {
-    /// Checks what a file (or flags) says.
+    /// Validates a mapping from a file or from command-line flags.
     ///
     /// # Errors
-    /// Naming the key, what was found and what is expected.
+    /// A value is invalid, or two keys conflict. The message names the key.
     pub fn from_file(file: MappingFile) -> Result<Mapping, String> {
         if file.r#type.is_some() && file.type_const.is_some() {
             return Err("type and type-const cannot be used together: either read the type from a column, or give all rows the same type".to_owned());
@@ -210,7 +210,7 @@ impl Mapping {
         })
     }
 
-    /// The columns that it names beside those of the data.
+    /// The columns that are mapped to the ID, time, type and customer.
     pub(super) fn columns(&self) -> impl Iterator<Item = &str> {
         let names = [&self.id, &self.time, &self.time_of_day, &self.kind];
         let names = names.into_iter().flatten();
@@ -219,7 +219,7 @@ impl Mapping {
             .map(String::as_str)
     }
 
-    /// Reads a time as the mapping says.
+    /// Parses a time, using the mapping's zone and date order if necessary.
     pub(super) fn time(&self, column: &str, text: &str) -> Result<Timestamp, RowError> {
         if let Ok(time) = text.parse::<Timestamp>() {
             return Ok(time);
@@ -228,7 +228,7 @@ impl Mapping {
             .map_err(|why| RowError::new(column, format!("{text:?} {why}")))
     }
 
-    /// Reads a time that is written in another way than with an offset as the standard has it.
+    /// Parses a time in any supported format other than ISO 8601 with an offset.
     fn local_time(&self, text: &str) -> Result<Timestamp, String> {
         if let Ok(zoned) = text.parse::<Zoned>() {
             return Ok(zoned.timestamp());
@@ -252,7 +252,8 @@ impl Mapping {
         }
     }
 
-    /// `letters`: those for the zone beside the time, which must be the zone's own.
+    /// Resolves a local time in the mapping's zone. `letters` is an abbreviation such as `PST` that followed the time. It
+    /// must match the zone, and disambiguates the hour that repeats when clocks go back.
     fn in_zone(&self, local: DateTime, letters: Option<&str>) -> Result<Timestamp, String> {
         let Some(zone) = &self.zone else {
             return Err(match letters {
@@ -280,7 +281,7 @@ impl Mapping {
         })
     }
 
-    /// The mapping in one line, to recognise it again.
+    /// A short hash of the mapping, for detecting whether it has changed.
     pub fn fingerprint(&self) -> String {
         use sha2::Digest as _;
         let mut text = format!(
@@ -298,7 +299,7 @@ impl Mapping {
             self.data_json,
             self.attributes
         );
-        // where none is set, the text is that of versions without them
+        // Newer options are appended only when set, so that existing mappings keep their fingerprints.
         if (self.separator, self.encoding, self.date_order) != (None, None, None) {
             text.push_str(&format!(
                 "|{:?}|{:?}|{:?}",

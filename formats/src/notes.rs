@@ -2,10 +2,10 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-/// Examples that a note has.
+/// The maximum number of examples in a note.
 const EXAMPLES: usize = 10;
 
-/// Notes that the parts of a reader share; each is there once.
+/// A deduplicated list of notes. Clones share the same list.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Notes(Arc<Mutex<Vec<Note>>>);
 
@@ -13,7 +13,7 @@ pub(super) struct Notes(Arc<Mutex<Vec<Note>>>);
 struct Note {
     text: String,
     examples: Vec<String>,
-    /// Examples that are not kept.
+    /// The number of examples beyond [`EXAMPLES`].
     more: usize,
     is_routine: bool,
 }
@@ -23,7 +23,7 @@ impl Notes {
         self.change(text, |_| ());
     }
 
-    /// A note for many things of one kind; the caller gives each once.
+    /// Adds an example to the note with this text. The caller must avoid duplicate examples.
     pub fn add_example(&self, text: &str, example: String) {
         self.change(text, |note| {
             if note.examples.len() < EXAMPLES {

@@ -14,11 +14,12 @@ const CODE_WORDS: [&str; 27] = [
     "id", "ids", "code", "zip", "postal", "plz", "cep", "postleitzahl", "mobile", "tel", "fax", "msisdn", "whatsapp",
     "number", "no", "nr", "sku", "ean", "upc", "gtin", "isbn", "ref", "reference", "version", "release", "pin", "ip",
 ];
-/// The same for the end of a word, as in `postcode` or `Kundennummer`.
+/// Word endings that also indicate a code, as in `postcode` or `Kundennummer`.
 const CODE_ENDINGS: [&str; 7] = [
     "code", "phone", "telefon", "telefono", "number", "nummer", "version",
 ];
-/// Numbers can be codes, versions or lists under any heading, so the heading must end in one of these words.
+/// Words that mark a column as an amount when they end its heading. Numeric values alone are not enough, because they could
+/// be codes, versions or lists.
 #[rustfmt::skip]
 const MEASURES: [&str; 54] = [
     "amount", "total", "subtotal", "sum", "price", "cost", "revenue", "sales", "value", "spend", "spent", "paid", "fee",
@@ -99,7 +100,7 @@ impl Detected {
     }
 }
 
-/// What a column's values have been so far.
+/// Statistics about a column that may hold amounts, collected row by row.
 pub(crate) struct Candidate {
     pub index: usize,
     name: String,
@@ -109,7 +110,7 @@ pub(crate) struct Candidate {
     numeric: u64,
     /// The first value that is not a number with a decimal point, and the same for a decimal comma.
     misfits: [Option<Example>; 2],
-    /// The first value that needs to know the decimal mark, such as `1,250`.
+    /// The first value whose meaning depends on the decimal separator, such as `1,250`.
     ambiguous: Option<Example>,
     has_separators: bool,
 }
@@ -154,7 +155,7 @@ impl Candidate {
         let mut fits =
             [false, true].map(|comma| !is_code && numbers::json(bare, Some(comma), false).is_ok());
         if fits == [true, true] {
-            // No group of thousands is 0.
+            // In `0,125` or `0.125`, the separator must be decimal, because a thousands separator never follows a lone 0.
             let digits = bare.trim_start_matches('-');
             fits = [!digits.starts_with("0,"), !digits.starts_with("0.")];
         }
@@ -176,7 +177,8 @@ impl Candidate {
         self.is_measure && self.numeric * 2 > self.values
     }
 
-    /// Whether all values are numbers with a decimal comma or with a point, or else a value that prevents it.
+    /// Returns `true` if the column uses a decimal comma and `false` for a point. The error is an invalid or ambiguous
+    /// value.
     fn mark(&self, given: Option<bool>, is_workbook: bool) -> Result<bool, &Example> {
         match (given, &self.misfits, &self.ambiguous) {
             (Some(comma), misfits, _) => {
@@ -184,7 +186,8 @@ impl Candidate {
             }
             (None, [Some(point), Some(comma)], _) => Err(point.max(comma)),
             (None, [None, None], Some(value)) => Err(value),
-            // Number cells always arrive with a point, which says nothing about text cells such as 125.000.
+            // A workbook's numeric cells are converted with a decimal point, so they cannot disambiguate a text cell such as
+            // 125.000.
             (None, [None, _], Some(value)) if is_workbook => Err(value),
             (None, [point, _], _) => Ok(point.is_some()),
         }

@@ -3,14 +3,14 @@
 
 use std::borrow::Cow;
 
-/// What is between groups of three digits and is no part of a number.
+/// Digit group separators that are ignored, as in `1 234` or `1'234`.
 pub(super) const BLANKS: [char; 7] = [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'', '\u{2019}', '_'];
 
 const AMBIGUOUS: &str = "could have a thousands separator or three decimals; use --decimal-comma if the decimal \
                          separator is a comma, or --decimal-comma=false if it is a point";
 
-/// The number, or what is wrong with it. `comma`: whether decimals follow a comma, where that is known. `semicolons`: they
-/// separate the columns, as they do where decimals follow a comma.
+/// Converts a number to JSON. `comma` says whether the decimal separator is a comma, if known. `semicolons` says that the
+/// file is semicolon-separated, which suggests a decimal comma and so makes `1.250` ambiguous.
 pub(super) fn json(
     text: &str,
     comma: Option<bool>,
@@ -52,7 +52,7 @@ pub(super) fn json(
     let whole = groups.concat();
     let empty = whole.is_empty() && decimals.is_none_or(str::is_empty);
     if empty || !digits(&whole) || !decimals.is_none_or(digits) {
-        // 1.5e3
+        // The text may still be scientific notation, such as 1.5e3.
         let json = format!("{sign}{}", plain.replace(mark, "."));
         return match serde_json::from_str::<f64>(&json) {
             Ok(_) => Ok(json),
@@ -77,7 +77,7 @@ pub(super) fn json(
     }
 }
 
-/// Whether these are what marks between thousands leave: `1`, `234`, `567`, and in India `12`, `34`, `567`.
+/// Whether the digits are grouped validly: in thousands (`1,234,567`) or in the Indian style (`12,34,567`).
 fn are_groups(groups: &[&str]) -> bool {
     let [first, middle @ .., last] = groups else {
         return true;
@@ -86,7 +86,8 @@ fn are_groups(groups: &[&str]) -> bool {
     last.len() == 3 && (1..=3).contains(&first.len()) && (all(3) || first.len() < 3 && all(2))
 }
 
-/// JSON whose whole numbers beyond 64 bits are texts: as numbers they would be rounded, and two customers be one.
+/// Quotes the integers in a JSON text that do not fit in an `i64`. Parsing could otherwise round them, and give two
+/// customers the same ID.
 #[doc(hidden)]
 pub fn keep_digits(json: &[u8]) -> Cow<'_, [u8]> {
     let mut kept: Vec<u8> = Vec::new();

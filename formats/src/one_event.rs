@@ -7,7 +7,7 @@ use sojourn_proto::v1;
 use sojourn_sdk::Identifier;
 use sojourn_sdk::internal::kind_of;
 
-/// Where an event says whose it is, as `email=ada@example.com`; without it, its `subject` is the customer.
+/// The extension attribute that identifies the customer, as in `email=ada@example.com`. Without it, `subject` is used.
 const CUSTOMER: &str = "customer";
 
 /// Converts the JSON text of a CloudEvent 1.0 to a signal. Whole numbers beyond 64 bits become strings.

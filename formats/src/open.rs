@@ -18,7 +18,7 @@ pub(super) struct Opened {
     pub reader: Stream,
     pub read: Arc<AtomicU64>,
     pub size: Option<u64>,
-    /// What its user should know of how it is read.
+    /// Notes for the user about how the file is read.
     pub notes: Notes,
     pub contents: Contents,
 }
@@ -128,7 +128,7 @@ fn decode(
     })
 }
 
-/// All of a text file, such as a mapping or a journey: in UTF-8, or in UTF-16 with a byte order mark.
+/// Reads a whole text file, such as a mapping or a journey. It must be UTF-8, or UTF-16 with a byte order mark.
 ///
 /// # Errors
 /// The file cannot be read, is not text, or is larger than 16 MiB. A pipe or compressed file is read only up to that limit.
@@ -143,7 +143,7 @@ pub fn read_text(path: &Path) -> io::Result<String> {
     };
     let mut bytes = read_whole(from_bytes(raw.into(), Some(UTF_8), &options)?.reader, None)?;
     if !bytes.contains(&b'\n') {
-        // the line ends of old Macs
+        // Classic Mac OS ends lines with a lone carriage return.
         for byte in bytes.iter_mut().filter(|byte| **byte == b'\r') {
             *byte = b'\n';
         }

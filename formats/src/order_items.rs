@@ -42,7 +42,7 @@ pub(crate) fn order_column(headings: &[String], is_free: impl Fn(usize) -> bool)
 pub(crate) struct OrderItems {
     column: String,
     orders: HashSet<u64>,
-    /// Each order with the types and times that it has had.
+    /// Hashes of the distinct combinations of order, signal type and time.
     events: HashSet<u64>,
     repeated: u64,
     first_line: u64,
@@ -92,7 +92,8 @@ impl OrderItems {
             1 => format!("line {line} repeats"),
             rows => format!("{rows} rows, the first on line {line}, repeat"),
         };
-        // As the ID, the order's number would also drop its other events, such as its delivery.
+        // Suggest the order number as the ID only if each order has one event. Otherwise, later events such as its delivery
+        // would be dropped as duplicates.
         let advice = match self.orders.len() == self.events.len() {
             true => format!(
                 "rows that have already been imported would count again under another ID, but to count only the first \

@@ -28,7 +28,6 @@ fn hash(identifier: &Identifier) -> u64 {
 }
 
 impl People {
-    /// Starts with no connections.
     pub fn new(settings: Settings) -> People {
         let nodes = HashMap::new();
         People { settings, nodes }
@@ -55,7 +54,7 @@ impl People {
         unknown
     }
 
-    /// Whether the identifier has been connected, if only to itself.
+    /// Whether the identifier belongs to a group, even as its only member.
     pub fn knows(&self, identifier: &Identifier) -> bool {
         self.nodes.contains_key(&hash(identifier))
     }

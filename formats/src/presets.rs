@@ -19,18 +19,18 @@ const SETTINGS: usize = 32;
 const URL: &str = "url";
 /// The comment after which a built-in file has only rules that need feature level 9.
 const LEVEL_9: &str = "# The rest needs feature level 9.";
-/// The same for feature level 10.
+/// Like [`LEVEL_9`], for feature level 10.
 const LEVEL_10: &str = "# The rest needs feature level 10.";
 /// The comment at the end of a single line that needs feature level 9.
 const LEVEL_9_LINE: &str = "# This line needs feature level 9.";
-/// The same for feature level 10.
+/// Like [`LEVEL_9_LINE`], for feature level 10.
 const LEVEL_10_LINE: &str = "# This line needs feature level 10.";
 /// The start of a comment whose text applies only below feature level 9.
 const BELOW_LEVEL_9: &str = "# Below feature level 9: ";
 /// The rule for Twilio's `phone` up to 0.3.0, which keeps prefixes such as `whatsapp:`.
 const PREFIXED_PHONE: &str =
     r#"phone: 'has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To'"#;
-/// The rule that replaces it in new integrations.
+/// The rule that replaces [`PREFIXED_PHONE`] in new integrations.
 const BARE_PHONE: &str = r#"phone: >-
     (has(body.SmsStatus) && body.SmsStatus == "received" ? body.From : body.To).replace("whatsapp:", "").replace("rcs:", "")"#;
 const FILE_NAMES: [&str; 4] = ["preset.yaml", "endpoint.yaml", "hook.yaml", "signals.yaml"];
@@ -84,14 +84,13 @@ pub struct Manifest {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Setting {
-    /// Its name.
     pub name: String,
-    /// Where to find it.
+    /// Tells the user where to find the value.
     #[serde(default)]
     pub description: String,
     /// Its default, which may refer to earlier settings. Without one, the setting is required.
     pub default: Option<String>,
-    /// A value of the right form, for a required setting that a document checks.
+    /// A well-formed sample value, for a required setting whose format the hook or endpoint document validates.
     pub example: Option<String>,
 }
 
@@ -99,10 +98,9 @@ pub struct Setting {
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SignalType {
-    /// The type.
     #[serde(rename = "type")]
     pub kind: String,
-    /// A title for people.
+    /// A human-readable title.
     #[serde(default)]
     pub title: String,
     /// The most useful fields of its data.
@@ -116,9 +114,7 @@ pub struct SignalType {
 /// A parsed preset.
 #[derive(Clone, Debug)]
 pub struct Preset {
-    /// Its files.
     pub files: Files,
-    /// Its manifest.
     pub manifest: Manifest,
     /// The signals that its hook produces.
     pub signals: Vec<SignalType>,
@@ -146,7 +142,8 @@ impl Files {
         all.map(|(name, files)| (*name, Files::from(files.map(str::to_owned))))
     }
 
-    /// Makes a built-in preset identify customers as its installed version does, because their executions have those keys.
+    /// Keeps the installed version's rule for identifying customers when a built-in preset is updated, because existing
+    /// executions are keyed by those identifiers.
     pub fn keep_identifiers(&mut self, installed: &Files) {
         if installed.hook.contains(PREFIXED_PHONE) {
             self.hook = self.hook.replace(BARE_PHONE, PREFIXED_PHONE);

@@ -89,7 +89,8 @@ impl Records {
                 .filter_map(|item| parse(item.get().as_bytes()).ok());
             let are_records = match self.field {
                 Some(_) => first.any(|record| self.has_field(&record)),
-                // Without a mapping, records are a list that fills the object and is not one of key-value pairs.
+                // With no known field to look for, accept a list that takes up over three quarters of the text, unless it
+                // holds key-value pairs.
                 None => {
                     member.len() * 4 > self.events.text().len() * 3
                         && first
@@ -150,7 +151,7 @@ impl RecordRows {
         }
         let mut fields = Vec::new();
         if let Some(Ok(first)) = &first {
-            // Thousands of fields can share one huge key, and messages need only its start.
+            // Truncate the paths to bound memory: thousands of fields can share one huge parent key.
             path::leaves(first, "", &mut |path, _| {
                 fields.push(String::from_iter(path.chars().take(200)));
             });
@@ -188,7 +189,7 @@ impl RecordRows {
         })
     }
 
-    /// Whether nothing tells a record from an equal one in another file.
+    /// Whether records have neither an ID nor a time, so that a repeat in another file cannot be told from a new event.
     pub fn are_alike(&self) -> bool {
         self.settings.id.is_none() && self.settings.time.is_none()
     }

@@ -57,7 +57,7 @@ pub struct ReadSettings {
     pub(crate) consent: Option<SignalConsent>,
     /// The path of the file being read, since files in different folders can have the same name.
     pub(crate) path: Option<String>,
-    /// Whether rows are read only as far as their activity.
+    /// Whether to parse only each row's activity, skipping its customer, time and data. Used for preliminary scans.
     pub(crate) activities_only: bool,
 }
 
@@ -130,7 +130,7 @@ impl ReadSettings {
                     | "text_columns"
             )
         });
-        // Errors in the text have line numbers, which those in a table lack.
+        // Parse the original text if no keys were removed, because errors from a `toml::Table` have no line numbers.
         let file = match table.len() == keys {
             true => toml::from_str(text),
             false => table.try_into(),
@@ -192,7 +192,7 @@ impl ReadSettings {
                 let text = "--detect-numbers cannot read a pipe twice; name the columns, as in --data amount:number";
                 return Err(OpenError::Mapping(text.to_owned()));
             }
-            // Clones of these settings share the results, but may select other data.
+            // Clones of these settings share the cache but may map different columns, so the key includes the fingerprint.
             let file = format!("{:?}|{}", self.path, self.fingerprint());
             let detect = || -> Result<NumberColumns, OpenError> {
                 let survey = self.for_survey().read_sheet(name, true, open)?;
@@ -249,10 +249,10 @@ impl ReadSettings {
         }
     }
 
-    /// The format of a file: as the mapping says, or else by its name and how it starts.
+    /// Returns the mapping's format, or else detects it from the file's name and first bytes.
     ///
     /// # Errors
-    /// The format cannot be told.
+    /// The format cannot be determined.
     pub fn format_of(&self, path: &Path) -> Result<Format, String> {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let by_name = self
@@ -264,7 +264,7 @@ impl ReadSettings {
             .then(|| open::open_with(path, self.encoding, &self.options()))
         {
             Some(Ok(mut opened)) => self.detect(&name, &mut opened),
-            // Opening the file reports the error.
+            // Any format will do, since the caller gets the real error when it opens the file.
             Some(Err(_)) => by_name.or(Some(Format::Csv)),
             None if by_name.is_none() => check_not_directory(path).map(|()| None)?,
             None => by_name,
@@ -361,7 +361,7 @@ impl ReadSettings {
         text.is_empty() || self.missing.iter().any(|missing| missing == text)
     }
 
-    /// The settings in one line, to recognise them again.
+    /// A short hash of the settings, for detecting whether they have changed.
     pub fn fingerprint(&self) -> String {
         let mut mapping = self.mapping.fingerprint();
         if self.detect_numbers {
@@ -382,7 +382,7 @@ impl ReadSettings {
     }
 }
 
-/// Spark, DuckDB and polars write a table as a directory of parts.
+/// Rejects a directory, with advice on naming its files. Spark, DuckDB and polars write a table as a directory of parts.
 fn check_not_directory(path: &Path) -> Result<(), String> {
     if !path.is_dir() {
         return Ok(());

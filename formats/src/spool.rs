@@ -15,61 +15,65 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::io::{self, BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Write as _};
 use std::sync::Arc;
 
-/// Bytes of rows in memory.
+/// Rows spill to a temporary file once they take this many bytes of memory.
 const MEMORY: usize = 48 << 20;
 
-/// Added to the order of a row that repeats an earlier row's ID, so that it follows that row in either direction.
+/// A bit set in [`RowPlace::order`] if a row repeats an earlier row's ID. The repeat then sorts after the original, even
+/// when rows with equal times are reversed.
 const REPEAT: u64 = 1 << 63;
 
-/// Takes the rows.
+/// An external merge sort for rows. Add them with [`Spool::push`], and read them back with [`Spool::rows`].
 #[doc(hidden)]
 pub struct Spool {
     by_time: bool,
     by_customer: bool,
     people: Option<Arc<People>>,
     course: Course,
-    /// The time of the last row that has one; where rows stay as they came, the latest so far.
+    /// The sort time of the previous row. When keeping file order, this is the latest time seen so far.
     time: i64,
     latest: i64,
     count: u64,
-    /// The rows in memory, one after the other.
+    /// The encoded rows that are still in memory, concatenated.
     text: Vec<u8>,
     places: Vec<(RowPlace, Range)>,
-    /// Those that were in memory before, each in order.
+    /// The sorted runs that have spilled to disk.
     parts: Vec<File>,
-    /// Whether rows of equal times are turned round: decided once for all, by the rows that first fill the memory.
+    /// Whether to reverse rows with equal times, because the file is newest first. Fixed by the first sort, so that all runs
+    /// agree.
     turned: Option<bool>,
-    /// The time of the first row with each ID. Whoever takes the rows keeps the one that comes first.
+    /// The time of the first row with each ID. Repeats are sorted at that time too, so that deduplication still keeps the
+    /// row that came first in the file.
     first_times: HashMap<u64, i64>,
     memory: usize,
 }
 
-/// Where a row goes.
+/// A row's sort key.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct RowPlace {
-    /// A hash; 0 where customers do not matter.
+    /// A hash of the customer, or 0 if rows are not grouped by customer.
     customer: u64,
     time: i64,
     order: u64,
 }
 
-/// Where a row is in memory.
+/// The start and end offsets of an encoded row in [`Spool::text`].
 type Range = (usize, usize);
 
-/// A row in its place.
+/// A row returned by [`Spooled::next_row`].
 #[doc(hidden)]
 pub struct Next {
-    /// Of which file.
+    /// The file index that was passed to [`Spool::push`].
     pub file: u32,
-    /// The same for all rows of a customer.
+    /// A hash that all of a customer's rows share, or 0 if rows are not grouped by customer.
     pub customer: u64,
-    /// What the clock shows when it is taken; `None` where no row before had a time.
+    /// The time at which to replay the row; `None` if neither it nor any earlier row has a time.
     pub clock: Option<i64>,
     pub row: Row,
 }
 
 impl Spool {
-    /// `by_time`: in the order of their times, where a row without one goes with the one before it. Otherwise as they come.
+    /// Sorts rows by time if `by_time` is set, and otherwise keeps file order. A row without a time inherits the previous
+    /// row's.
     pub fn new(by_time: bool) -> Spool {
         Spool {
             by_time,
@@ -88,7 +92,7 @@ impl Spool {
         }
     }
 
-    /// One customer after the other, each with its rows in that order; bad rows come first.
+    /// Groups the rows by customer, and sorts within each group. Invalid rows come first.
     pub fn by_customer(mut self) -> Spool {
         self.by_customer = true;
         self
@@ -102,14 +106,14 @@ impl Spool {
         self
     }
 
-    /// Treats connected rows as those of one customer.
+    /// Treats rows whose identifiers are linked in `people` as one customer's.
     pub fn linked(mut self, people: Option<Arc<People>>) -> Spool {
         self.course = Course::of(people.clone());
         self.people = people;
         self
     }
 
-    /// Takes the next row, of this file.
+    /// Adds a row. `file` is the index of the file that it came from.
     ///
     /// # Errors
     /// When a temporary file cannot be written.
@@ -167,7 +171,7 @@ impl Spool {
         group.unwrap_or_else(|| customer_of(signal))
     }
 
-    /// What was seen of the rows so far.
+    /// Statistics about the order and customer keys of the rows so far.
     pub fn course(&self) -> &Course {
         &self.course
     }
@@ -189,7 +193,7 @@ impl Spool {
         self.places.sort_unstable();
     }
 
-    /// Writes what is in memory to a file.
+    /// Sorts the rows in memory, and spills them to a temporary file.
     fn put_aside(&mut self) -> io::Result<()> {
         self.sort();
         let mut file = BufWriter::new(tempfile::tempfile()?);
@@ -207,7 +211,7 @@ impl Spool {
         Ok(())
     }
 
-    /// The rows in their order.
+    /// Finishes sorting, and returns a reader for the rows.
     ///
     /// # Errors
     /// When a temporary file cannot be written.
@@ -239,7 +243,7 @@ impl Spool {
     }
 }
 
-/// The rows in their order.
+/// The sorted output of a [`Spool`].
 #[doc(hidden)]
 pub struct Spooled {
     count: u64,
@@ -253,12 +257,12 @@ enum Rows {
     },
     Files {
         files: Vec<Part>,
-        /// The first row of each file.
+        /// A min-heap of each file's next sort key and its index in `files`.
         next: BinaryHeap<Reverse<(RowPlace, usize)>>,
     },
 }
 
-/// A file of rows in order.
+/// A sorted run in a temporary file.
 struct Part {
     file: BufReader<File>,
     /// The row that was read last.
@@ -266,7 +270,7 @@ struct Part {
 }
 
 impl Part {
-    /// Reads the next row; says where it goes.
+    /// Reads the next row into `text`, and returns its sort key.
     fn advance(&mut self) -> io::Result<Option<RowPlace>> {
         if self.file.fill_buf()?.is_empty() {
             return Ok(None);
@@ -288,7 +292,7 @@ impl Part {
 }
 
 impl Spooled {
-    /// How many there are in all.
+    /// The total number of rows.
     pub fn count(&self) -> u64 {
         self.count
     }
@@ -354,7 +358,8 @@ fn of_temporary_files(e: io::Error) -> io::Error {
     )
 }
 
-/// File, number, line, whether it is good, then the signal, or the length of the column's name, that name and the message.
+/// Encodes a row as its file index, number, line and a validity byte. A valid row continues with its signal, and an invalid
+/// one with the length-prefixed column name and the error message.
 fn write(file: u32, row: &Row, text: &mut Vec<u8>) {
     text.extend_from_slice(&u64::from(file).to_le_bytes());
     text.extend_from_slice(&row.number.to_le_bytes());
@@ -417,7 +422,7 @@ mod tests {
         }
     }
 
-    /// The rows in their order, in memory and in files: numbers and what the clock shows.
+    /// Sorts the rows both in memory and with spilling, and returns each row's number and clock.
     fn order(spool: impl Fn() -> Spool, rows: &[Row]) -> Vec<(u64, Option<i64>)> {
         let run = |memory: usize| {
             let mut spool = spool();
@@ -454,7 +459,7 @@ mod tests {
         let at = |times: &[i64]| times.iter().copied().map(Some).collect::<Vec<_>>();
         assert_eq!(numbers(&at(&[1, 2, 2, 3]), true), [1, 2, 3, 4]);
         assert_eq!(numbers(&at(&[1, 3, 2, 2, 4, 5]), true), [1, 3, 4, 2, 5, 6]);
-        // the newest first: of two at one time too
+        // In a newest-first file, rows with equal times are reversed too.
         assert_eq!(numbers(&at(&[9, 8, 8, 7, 6, 5]), true), [6, 5, 4, 3, 2, 1]);
         assert_eq!(numbers(&at(&[9, 8, 8, 7]), false), [1, 2, 3, 4]);
         let some = [1, 5, 0, 4, 0, 6, 7].map(|time| Some(time).filter(|time| *time > 0));
@@ -471,7 +476,7 @@ mod tests {
             .collect();
         let find = |by_time: bool, first: u64| {
             let mut found = order(|| Spool::new(by_time).by_customer(), &rows);
-            // which customer is first is a matter of hashes
+            // The order of customers depends on their hashes.
             if found[0].0 != first {
                 let end = found.iter().position(|(number, _)| *number == first);
                 found.rotate_left(end.unwrap_or_default());

@@ -12,11 +12,11 @@ use std::ops::Range;
 
 /// The separators that are detected, in order of preference.
 pub(crate) const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
-/// The rows that are searched for a header, not counting blank ones.
+/// The number of non-blank rows that are searched for a header.
 pub(crate) const PREAMBLE: usize = 20;
-/// The total size of those rows.
+/// The maximum number of bytes that are searched for a header.
 const PREAMBLE_BYTES: usize = 2 << 20;
-/// The cells of each row by which a separator is judged.
+/// The number of cells per row that are used to score a candidate separator.
 const SAMPLE_CELLS: usize = 1_000;
 
 /// The start of a table. Rows are read on demand, so that a pipe need not supply more than its header.
@@ -43,7 +43,7 @@ impl Preamble {
         }
     }
 
-    /// Reads up to a row, and returns whether the preamble has it.
+    /// Reads ahead to row `index`, and returns whether the preamble has that row.
     pub fn has_row(&mut self, index: usize) -> io::Result<bool> {
         while self.rows.len() <= index && index < PREAMBLE {
             let (start, line) = (self.bytes.len(), self.next_line);

@@ -1,4 +1,4 @@
-//! Files as users have them: given bytes and a mapping, which signals and which errors come out.
+//! Tests which signals and errors result from realistic files and mappings.
 
 mod columnar;
 mod exports;
@@ -128,7 +128,7 @@ fn a_quote_that_is_not_closed_swallows_no_row_in_silence() {
         found[1..].join("\n")
     };
     let row = |id: &str, note: &str| format!("{id},2026-01-01T00:00:00Z,1,A,{note}\n");
-    // to the end of the file
+    // The quote stays open until the end of the file.
     let text = read(&[row("e2", "\"8 inch"), row("e3", ""), row("e4", "x")].concat());
     assert!(
         text.starts_with(
@@ -136,7 +136,7 @@ fn a_quote_that_is_not_closed_swallows_no_row_in_silence() {
         ),
         "{text}"
     );
-    // to the next quote, which opens another value, or is an inch
+    // The quote is closed by another value's opening quote, or by an inch mark.
     for next in ["\"with candles\"", "5\" wide"] {
         let text = read(&[row("e2", "\"8 inch"), row("e3", ""), row("e4", next)].concat());
         assert!(
@@ -146,14 +146,14 @@ fn a_quote_that_is_not_closed_swallows_no_row_in_silence() {
             "{text}"
         );
     }
-    // to the end of a value: the columns tell
+    // The quote is closed at the end of a later value, so only the column count reveals it.
     let text = read("e2,2026-01-01T00:00:00Z,1,\"A,\ne3,2026-01-01T00:00:00Z,1,A,9\"\n");
     assert_eq!(
         text,
         "2/3 error: the row has 4 columns, expected 5 as in the header; a quoted value spans several lines, so check \
          for a stray quote"
     );
-    // what is right, or was always taken
+    // Valid quoting and harmless stray quotes are accepted.
     let good = [
         row("e2", "\"8\"\" inch\n\"\"wide\"\"\" "),
         row("e3", "8\" inch"),
@@ -300,7 +300,7 @@ fn a_row_without_an_id_column_has_one_wherever_it_is() {
         row.signal.expect("it is good").signal_id().to_owned()
     };
     assert!(old[1].ends_with(&skipped), "{old:?} {skipped}");
-    // without times, another file has other rows
+    // Without a time column, the same row gets a different ID in a different file.
     let list = "app,act\n1,A\n";
     assert_eq!(ids(list, ""), ids(list, ""));
     assert_ne!(ids(list, "")[0], ids(&format!("{list}2,A\n"), "")[0]);

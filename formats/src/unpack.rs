@@ -168,7 +168,8 @@ impl<R: Read> Read for Limited<R> {
 }
 
 impl Unpacker {
-    /// The innermost text of `stream`. `source` gives random access to the same bytes, where that is possible.
+    /// Removes all layers of compression and archiving from `stream`. `source` gives random access to the same bytes, if
+    /// available.
     pub fn unpack(&mut self, mut stream: Stream, mut source: Option<Source>) -> io::Result<Stream> {
         for _ in 0..=LAYERS {
             let start = stream.fill_buf()?;

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use unicode_normalization::char::is_combining_mark;
 use unicode_normalization::{UnicodeNormalization as _, is_nfc};
 
-/// What people and programs write where a number is not known.
+/// Common placeholders for a missing number.
 const NOT_A_NUMBER: [&str; 6] = ["n/a", "#n/a", "na", "nan", "null", "none"];
 
 pub(super) fn is_unknown_number(text: &str) -> bool {
@@ -16,7 +16,8 @@ pub(super) fn is_unknown_number(text: &str) -> bool {
         .any(|word| word.eq_ignore_ascii_case(text))
 }
 
-/// `name`: that of the column; `semicolons`: they separate the columns. Returns `None` for a number that is not known.
+/// Converts a cell of the column `name` to JSON of the type `form`. Returns `None` for a placeholder number or date.
+/// `semicolons` says that the file is semicolon-separated; see [`numbers::json`].
 pub(super) fn json(
     mapping: &Mapping,
     name: &str,
@@ -45,7 +46,7 @@ pub(super) fn json(
     }))
 }
 
-/// Letters that are written as two signs, as some systems do with accents, as those of one.
+/// Normalises text to Unicode NFC, so that a letter followed by a combining accent equals the precomposed letter.
 pub(super) fn composed(text: &str) -> Cow<'_, str> {
     if text.is_ascii() || is_nfc(text) {
         Cow::Borrowed(text)
@@ -54,7 +55,7 @@ pub(super) fn composed(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// A text as JSON.
+/// Encodes text as a JSON string.
 pub(super) fn quoted(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }

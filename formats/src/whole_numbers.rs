@@ -48,7 +48,8 @@ pub(crate) struct IdColumn {
 }
 
 impl IdColumn {
-    /// Takes each use of a column with its form. A form applies to all uses of the column.
+    /// Builds an entry for each column index and type suffix in `uses`. If a column is mapped twice, a suffix on either use
+    /// applies to both, and conflicting suffixes are an error.
     pub fn list(uses: &[(usize, Option<Form>)], names: &[String]) -> Result<Vec<IdColumn>, String> {
         let column = |&(index, _): &(usize, Option<Form>)| {
             let same = uses.iter().filter(|(other, _)| *other == index);

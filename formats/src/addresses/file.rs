@@ -15,9 +15,9 @@ use std::collections::BTreeSet;
 use std::iter::{Fuse, Skip};
 use std::path::Path;
 
-/// The characters of a note that are kept.
+/// Notes are truncated to this many characters.
 const NOTE_LENGTH: usize = 200;
-/// The most columns of a file.
+/// The maximum number of columns in a file.
 const COLUMNS: usize = 4_096;
 /// The columns that are read in a file without a header, unless its first rows have more.
 const UNNAMED_COLUMNS: usize = 4;
@@ -53,7 +53,7 @@ pub struct SuppressionOptions {
 pub struct SuppressionBatch {
     /// The entries to add. The server validates their addresses.
     pub entries: Vec<(u64, Suppression)>,
-    /// Why other addresses are unusable.
+    /// The addresses that were rejected, as line numbers and error messages.
     pub rejected: Vec<(u64, String)>,
 }
 
@@ -71,7 +71,7 @@ pub struct SuppressionFile {
     topics: BTreeSet<String>,
     /// Whether Sojourn wrote the file. Its topics are then kept even if this workspace does not define them yet.
     is_export: bool,
-    /// The number of opt-outs whose topic is unknown.
+    /// The number of opt-outs that were widened to all messages because their topic is unknown.
     widened: u64,
     notes: Vec<String>,
     subscribed: u64,
@@ -88,7 +88,7 @@ impl SuppressionFile {
         Self::read(Input::of_path(path)?, options)
     }
 
-    /// The same for an uploaded file.
+    /// Like [`SuppressionFile::open`], for an uploaded file.
     ///
     /// # Errors
     /// As for [`SuppressionFile::open`].
@@ -119,7 +119,7 @@ impl SuppressionFile {
             start,
             addresses,
         } = Layout::find(&first, &options.column)
-            // The notes say if a workbook has other sheets.
+            // Append the notes, which mention any other sheets that might hold the addresses.
             .map_err(|why| input.advice(&[vec![why], opened.notes.all()].concat().join("; ")))?;
         let mut notes = Vec::new();
         let has_header = !headings.is_empty();

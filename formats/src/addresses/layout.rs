@@ -33,7 +33,7 @@ impl Layout {
         let has_address = |row: &Row| row.cells.iter().any(|cell| is_address(cell));
         let data = first.iter().position(has_address);
         let before = &first[..data.unwrap_or(first.len())];
-        // The widest such row is the header, because a title may say "Emails" too.
+        // Several rows may contain an address heading, because a title can say "Emails" too. The widest is the header.
         let candidates = before
             .iter()
             .enumerate()
@@ -215,7 +215,7 @@ impl Table<'_> {
     }
 }
 
-/// The right separator leaves the first addresses in cells of their own.
+/// Scores a candidate separator by how many rows have an address in a cell of its own, and then by the number of cells.
 pub(super) fn score(rows: &[Row]) -> (usize, usize) {
     let with_address = rows
         .iter()
@@ -226,7 +226,8 @@ pub(super) fn score(rows: &[Row]) -> (usize, usize) {
     )
 }
 
-/// Two stray quotes swallow the rows between them, whose opt-outs would be lost.
+/// Fails if a multi-line cell has an address after its first line. Two stray quotes have then probably merged several rows
+/// into one cell, and the opt-outs in those rows would be lost.
 pub(super) fn check_quotes(row: &Row, separator: u8) -> Result<(), String> {
     let later = row.cells.iter().flat_map(|cell| cell.lines().skip(1));
     let mut parts = later.flat_map(|rest| rest.split(char::from(separator)));

@@ -7,14 +7,14 @@ use crate::table::PREAMBLE;
 use crate::table::list::{ListRows, Row};
 use crate::unpack::Stream;
 
-/// The rows that [`first_rows`] returns.
+/// The maximum number of rows that [`first_rows`] returns.
 const SAMPLE_ROWS: usize = 1_000;
 
 pub(super) fn has_address(row: &Row) -> bool {
     row.cells.iter().any(|cell| email_address(cell).is_some())
 }
 
-/// The right separator leaves addresses in cells of their own, and gives most rows the same width.
+/// Scores a candidate separator. The right one leaves addresses in cells of their own, and gives most rows the same width.
 pub(super) fn score(rows: &[Row]) -> (usize, usize) {
     let widths = || rows.iter().map(|row| row.cells.len()).filter(|w| *w > 1);
     let usual = widths().map(|width| (widths().filter(|w| *w == width).count(), width));
@@ -43,7 +43,7 @@ pub(super) fn first_row(rows: &[Row]) -> Option<usize> {
     }
 }
 
-/// The header and the first rows of any table, up to any damage.
+/// Returns a table's header and first rows, stopping at the first row that cannot be parsed.
 pub(crate) fn first_rows(text: Stream) -> Result<Vec<Vec<String>>, String> {
     let mut rest = ListRows::delimited(text, score)?;
     let mut first = Vec::from_iter(rest.next().transpose()?);

@@ -19,7 +19,7 @@ use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
 
 pub(super) const NAME_BYTES: usize = 64;
-/// The final digits by which a phone number is recognised, with or without its country.
+/// Phone numbers are compared by this many trailing digits, so that they match with or without a country code.
 const PHONE_DIGITS: usize = 9;
 
 pub(super) struct Converter<'a> {
@@ -124,7 +124,8 @@ impl<'a> Converter<'a> {
         mut take: impl FnMut(v1::AudienceRow) -> Result<(), String>,
     ) -> Result<(), String> {
         let opted_out = self.opted_out()?;
-        // Keys are kept as hashes, and places as small numbers, because this is all that grows with the file.
+        // These maps find duplicate rows. They grow with the file, so they hold only an identifier's hash and the part and
+        // line where it appeared.
         let mut first_rows: HashMap<u64, (u32, u32)> = HashMap::with_capacity(self.file.rows);
         let mut mentions: HashMap<u64, (u32, u32)> = HashMap::new();
         let hasher = RandomState::new();
@@ -141,7 +142,8 @@ impl<'a> Converter<'a> {
                     .iter()
                     .map(|given| hasher.hash_one((&given.name, &given.value)));
                 let key = hashes.next().unwrap_or_default();
-                // People with different keys may share an address, but a row that has only the address repeats one of them.
+                // Rows with different keys may share an address. But if one row's key is another row's secondary identifier,
+                // the later row is a duplicate.
                 let others = Vec::from_iter(hashes.filter(|_| self.file.is_import()));
                 let earlier = others
                     .iter()
@@ -187,7 +189,8 @@ impl<'a> Converter<'a> {
         self.file.consent.verdict(|column| row.cell(column))
     }
 
-    /// The names of the people who must not be enrolled, each with its line. An opt-out counts for all rows of a person.
+    /// Maps the keys and addresses of people who must not be enrolled to the line of their opt-out. An opt-out in one row
+    /// excludes all of that person's rows.
     fn opted_out(&self) -> Result<HashMap<String, u64>, String> {
         let mut lines = HashMap::new();
         if !self.file.is_import() && !self.file.consent_columns().is_empty() {
@@ -203,7 +206,8 @@ impl<'a> Converter<'a> {
         Ok(lines)
     }
 
-    /// What to import for a row. Without a `member`, that is only its opt-outs, which must count even if it is rejected.
+    /// Builds the customer to import for a row. Without a `member`, the result has only the row's opt-outs, which must be
+    /// recorded even if the row is rejected.
     fn customer(
         &self,
         row: &Row,
@@ -251,7 +255,8 @@ impl<'a> Converter<'a> {
         let ListOptions {
             channels, purpose, ..
         } = self.file.options;
-        // An email opt-out stops every channel, unless it goes unrecorded and the person has agreed to the only one in use.
+        // An email opt-out normally prevents enrolment. The exception is a phone-only journey for someone who consents to
+        // phone messages, provided that this enrolment does not record the opt-out, which would block every channel.
         let by_email = channels.email || !verdict.consents_to(Channel::Phone);
         let email = verdict.refusals(Channel::Email).find(|refusal| {
             by_email
@@ -364,9 +369,10 @@ impl Field<'_> {
             }
     }
 
-    /// `None` for a date that stands for a missing one.
+    /// Converts a cell to JSON. Returns `None` for a placeholder date such as `0000-00-00`.
     fn json(&self, cell: &str) -> Result<Option<String>, String> {
-        // Enrolment promises a moment for a time of day, and for signal data with a date order and a zone.
+        // Enrolment stores a timestamp rather than a date if the cell has a time of day, or if the column is signal data
+        // with an explicit date order and time zone.
         let is_timed_data = self.column.role() == ColumnRole::Data
             && self.column.format() != ColumnFormat::Date
             && self.mapping.zone.is_some();
@@ -437,7 +443,7 @@ fn validate(columns: &[AudienceColumn]) -> Result<(), String> {
                      digits or underscores"
                 ));
             }
-            // Identifiers and attributes share the names below `customer`.
+            // Identifiers and attributes share the `customer` namespace, while signal data has its own.
             role if !names.insert((role == ColumnRole::Data, name)) => {
                 return Err(format!("two columns are both imported as {name:?}"));
             }

@@ -42,8 +42,8 @@ pub(super) fn of(
         if has_key && !refusal.is_email_bounce() {
             add(String::new(), refusal, Channel::Email);
         }
-        // Listing the address also protects a person who is known under another key. Most of a shop's customers have
-        // merely never subscribed, and would swamp the list.
+        // Suppressing the address also protects a person who is known under another key. For accepted rows, only explicit
+        // opt-outs are suppressed: most of a shop's customers simply never subscribed, and would swamp the list.
         if refusal.is_explicit() || is_rejected {
             for address in cells(Channel::Email).filter_map(email_address) {
                 add(address.to_owned(), refusal, Channel::Email);

@@ -7,9 +7,9 @@ use crate::numbers;
 use crate::values::is_unknown_number;
 use crate::whole_numbers::whole_number;
 
-/// The values that are shown for each column.
+/// The number of sample values shown for each column.
 const SAMPLES: usize = 3;
-/// The first values, which decide what a column mostly holds.
+/// The number of leading values that decide whether a column mostly holds addresses, numbers or dates.
 const FIRST: usize = 100;
 /// Longer runs of digits are more likely to be codes than amounts.
 const NUMBER_DIGITS: usize = 9;
@@ -25,7 +25,7 @@ pub(super) struct Profile {
     /// Whether decimals follow a comma, according to the first value that shows it.
     pub decimal_comma: Option<bool>,
     pub orders: Orders,
-    /// Counts among the first values, without placeholders such as `n/a`.
+    /// The number of leading values examined, excluding placeholders such as `n/a`. The next three fields count among these.
     first: usize,
     addresses: usize,
     numbers: usize,
@@ -54,7 +54,7 @@ impl Profile {
         if self.whole.is_none() && cell.starts_with(|c: char| c.is_ascii_digit() || c == '-') {
             self.whole = whole_number(cell).map(|whole| (sample(cell), whole));
         }
-        // A column of "NO" is more likely to be Norway, and one of "N" a compass point.
+        // Short values alone do not prove a boolean column: "NO" may be Norway, and "N" a compass point.
         self.has_long_flag |= cell.len() > 2;
         self.has_non_flag = self.has_non_flag || boolean(cell).is_none();
         self.orders.see(cell, line);
@@ -103,7 +103,7 @@ impl Profile {
         self.dates * 2 > self.first
     }
 
-    /// `is_expected` is whether the heading suggests yes and no.
+    /// Whether the column holds booleans. `is_expected` says that its heading suggests so.
     pub fn is_flag(&self, is_expected: bool) -> bool {
         (is_expected || self.has_long_flag) && !self.has_non_flag
     }

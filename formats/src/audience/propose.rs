@@ -25,7 +25,7 @@ const UNUSED_FLAGS: [&str; 17] = [
     "unsubscribedfromallemail", "subscribed", "optin", "optedin", "emailoptin", "consent", "marketingconsent",
     "acceptsmarketing", "acceptsemailmarketing",
 ];
-/// The attributes that an import leaves free for the workspace's signals.
+/// The number of attribute slots that an import leaves free, so that signals can still add attributes.
 const SPARE_ATTRIBUTES: usize = 16;
 
 /// The most attributes that are proposed.
@@ -129,7 +129,8 @@ fn email_column(file: &AudienceFile, headings: &[String]) -> Option<usize> {
 
 fn format(file: &AudienceFile, column: usize, name: &str, known_kind: &str) -> ColumnFormat {
     let profile = &file.profiles[column];
-    // Dates are stored as text, so that is also the kind of an attribute that an earlier import has set.
+    // Check for dates before `known_kind`. Dates are stored as text, so a date attribute from an earlier import has the kind
+    // `text`.
     if file.is_import()
         && profile.is_mostly_dates()
         && !(known_kind == "number" && profile.is_mostly_numbers())
@@ -161,7 +162,7 @@ pub(super) fn text_warning(file: &AudienceFile, column: usize) -> Option<String>
             format!("column {heading:?} looks like numbers but is imported as text: {odd} is not an unambiguous number")
         });
     }
-    // Journeys read dates in ISO form from text.
+    // ISO 8601 dates need no warning, because journeys can read them from text.
     let is_iso = profile.samples.first()?.as_bytes().get(4) == Some(&b'-');
     (profile.is_mostly_dates() && !is_iso).then(|| {
         format!("column {heading:?} looks like dates but is imported as text; choose a date format to use it in waits and conditions")

@@ -13,16 +13,16 @@ use bytes::Bytes;
 /// Limits on an upload's decoded text and rows.
 const UPLOAD_TEXT_BYTES: u64 = 16 << 20;
 const UPLOAD_ROWS: usize = 100_000;
-/// The cells of an upload, including the empty ones that short rows and JSON records leave out.
+/// The maximum number of cells in an upload, including the empty ones that short rows and JSON records omit.
 const UPLOAD_CELLS: usize = 16 << 20;
-/// The rows of a local file. Finding its duplicates takes about 35 bytes for each identifier.
+/// The maximum number of rows in a local file. Duplicate detection needs about 35 bytes of memory per identifier.
 const ROWS: usize = 10_000_000;
 pub(super) const COLUMNS: usize = 1_000;
 /// The most sheets or archived files that are opened.
 const PARTS: usize = 16;
-/// The characters of a heading that are kept. A form's question about consent can be long.
+/// Headings are truncated to this many characters. The limit is generous because a form's consent question can be long.
 const HEADING_LENGTH: usize = 300;
-/// The column that is added for the status in a file's name.
+/// The heading of the extra column that holds the subscription status from a Mailchimp export's file name.
 const FILE_STATUS: &str = "List status";
 
 pub(super) struct Table {
@@ -43,7 +43,7 @@ struct Part {
     name: String,
     /// The number of rows before the data.
     start: usize,
-    /// The table's column for each of its own.
+    /// Maps each column of this file to its index in the combined table.
     columns: Vec<usize>,
     /// The value of [`FILE_STATUS`].
     status: Option<&'static str>,
@@ -133,7 +133,7 @@ impl Table {
         })
     }
 
-    /// Opens a list. If a workbook's first sheet has no people, this is the only sheet that does.
+    /// Opens a list of people. If a workbook's first sheet has no people and exactly one other sheet does, reads that sheet.
     pub fn of_people(input: Input) -> Result<Table, String> {
         let has_people = |input: &Input| {
             let rows = input
@@ -155,7 +155,7 @@ impl Table {
                 .filter(|sheet| has_people(&input.part(sheet)))
                 .cloned(),
         );
-        // People can also be listed by a number that only the user recognises.
+        // Keep the first sheet if it has an ID column: it may list people by a number that `has_people` does not recognise.
         let first = Table::open(input.clone(), |_| false);
         let is_id = |heading: &String| is_code(&snake_case(heading));
         let has_ids = first

@@ -73,7 +73,7 @@ impl ConsentAnswers {
         answer.map(|(_, meaning)| *meaning)
     }
 
-    /// The column's explained values, in folded form.
+    /// The values of this column whose meaning the user has given, normalised with [`fold`].
     pub(super) fn values(&self, name: &str) -> Vec<(String, Word)> {
         let prefix = format!("{}:", fold(name));
         let own = self.values.iter().filter_map(|(subject, word)| {

@@ -6,10 +6,10 @@ use super::{Channel, ConsentAnswers, FileKind};
 use crate::values::{fold, shortened};
 use sojourn_proto::v1::SuppressionReason::{self, Manual, Unsubscribed};
 
-/// The distinct values that are kept of each [`Word`], and their length in characters.
+/// The maximum number of distinct sample values kept per [`Word`], and their maximum length in characters.
 const SAMPLES: usize = 20;
 const SAMPLE_LENGTH: usize = 200;
-/// The unknown values that a question quotes.
+/// The maximum number of unrecognised values quoted in a question to the user.
 const QUOTED: usize = 3;
 
 /// What a cell says.
@@ -17,7 +17,7 @@ const QUOTED: usize = 3;
 pub(super) enum Statement {
     Nothing,
     Consent,
-    /// The column would show a refusal, but does not.
+    /// The column records opt-outs, and this cell has none.
     NoRefusal,
     /// An opt-in was left blank.
     Unanswered,
@@ -126,7 +126,8 @@ impl Column {
         self.samples.iter().find(|sample| sample.text == text)
     }
 
-    /// Whether a value would tell nothing new. Most columns hold IDs, names, amounts or times, and a few samples are enough.
+    /// Whether classifying this value can be skipped because it would reveal nothing new. Most columns hold IDs, names,
+    /// amounts or times, for which a few samples are enough.
     fn is_routine(&self, text: &str) -> bool {
         if self.reading.is_some() || self.is_answered || self.samples.len() < SAMPLES {
             return false;
@@ -167,7 +168,7 @@ impl Column {
         match self.kind {
             Kind::Unrelated => None,
             Kind::Event => self.is_answered.then_some(Kind::Event),
-            // Exports include fields that nobody has ever used.
+            // Ignore an entirely blank column, because exports include fields that nobody has ever used.
             Kind::OptIn | Kind::Unclear if !self.is_filled() && !self.is_answered => None,
             Kind::Topic if is_flag => Some(Kind::OptIn),
             Kind::ChannelName if is_flag && !has_other_values => Some(Kind::OptIn),
@@ -204,7 +205,8 @@ impl Column {
             || (has_failures
                 && is_status
                 && (is_list || (self.has_subscriber_states() && !has_other_values)));
-        // A cheque can bounce too, but it is never active or subscribed.
+        // "Bounced" alone could describe a payment. Alongside "active", "subscribed" or "complained", it describes an
+        // address.
         let has_failed_addresses = is_list
             && has_failures
             && self.has(&[Word::Active, Word::Subscribed, Word::Complained]);
@@ -235,7 +237,8 @@ impl Column {
             .any(|sample| fold(&sample.text).contains(stem))
     }
 
-    /// Tells "active" and "bounced" from the "valid" and "invalid" of a voucher, or the "ok" and "spam" of a comment.
+    /// Whether the values are subscriber statuses, such as "active" and "bounced", rather than a voucher's "valid" and
+    /// "invalid" or a comment's "ok" and "spam".
     fn has_subscriber_states(&self) -> bool {
         let has = |stem| self.has_text(stem);
         match self.channel {
@@ -285,7 +288,7 @@ impl Column {
             (Kind::Labels, _) | (Kind::OptOut(_), Word::Blank | Word::No) => NoRefusal,
             (Kind::OptOut(reason), Word::Yes | Word::Date) => Flagged(reason),
             (Kind::OptOut(_), _) => return None,
-            // Most rows of an event log leave most columns blank.
+            // A blank opt-in means nothing in an event log, where most rows leave most columns blank.
             (Kind::OptIn, Word::Blank) if self.file != FileKind::Events => Unanswered,
             (_, Word::Blank) => Nothing,
             (Kind::Unclear, _) => return None,

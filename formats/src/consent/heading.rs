@@ -7,7 +7,7 @@ use sojourn_proto::v1::SuppressionReason::{self, Complaint, HardBounce, Unsubscr
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// The bytes of a heading that are read. Forms use whole sentences as headings.
+/// Only this many bytes of a heading are examined. Forms use whole sentences as headings.
 const HEADING_BYTES: usize = 300;
 /// The most words that a term of the vocabulary spans, and its greatest length in bytes.
 const TERM_WORDS: usize = 4;
@@ -22,11 +22,11 @@ pub(super) enum Kind {
     OptOut(SuppressionReason),
     /// Filled in only for people who must not be contacted, such as `UNSUB_REASON`.
     OptOutDetail(SuppressionReason),
-    /// About consent, without saying which way round.
+    /// About consent, but it is unclear whether yes means opted in or opted out.
     Unclear,
-    /// Unclear if it holds nothing but yes and no, such as `Email notifications`.
+    /// Might be about consent, such as `Email notifications`. Treated as `Unclear` if it holds only yes and no.
     Possible,
-    /// Matters only if the file has nothing better, such as the date of consent.
+    /// Indirect evidence, such as the date of consent. It matters only if no other column covers email consent.
     Secondary,
     /// An opt-in if it holds yes or no, such as `Newsletter`.
     Topic,
@@ -79,11 +79,11 @@ enum Term {
     Activity,
     /// Usually the time of a change, but possibly its result.
     Changed,
-    /// Never consent to messages.
+    /// Suggests that the column is not about consent to messages, such as "cookie" or "count".
     Never,
     /// Consent to something else, unless the heading also names messages.
     OtherPurpose,
-    /// The subject of an ordinary status.
+    /// A business object with a status of its own, such as an order or a ticket.
     Business,
     Event,
     Filler,
@@ -245,7 +245,7 @@ impl Terms {
         }
     }
 
-    /// For a heading with a word such as "consent" or "unsubscribed".
+    /// Classifies a heading that has an explicit word such as "consent" or "unsubscribed".
     fn stated(&self) -> Kind {
         use Term::*;
         let (is_out, is_in) = (
@@ -274,7 +274,8 @@ impl Terms {
         }
     }
 
-    /// For bounces and complaints. In a file of events, those words usually mean something else.
+    /// Classifies a heading about bounces or complaints. In an event log it must also mention email, because those words
+    /// usually mean something else there.
     fn undeliverable(&self, file: FileKind) -> Option<Kind> {
         use Term::*;
         let is_about_mail = self.any(&[Email]) || file != FileKind::Events;
@@ -290,13 +291,13 @@ impl Terms {
         }
     }
 
-    /// For headings such as "Do not email" and "Accepts marketing".
+    /// Classifies a heading that only implies consent or refusal, such as "Do not email" or "Accepts marketing".
     fn implied(&self, file: FileKind) -> Option<Kind> {
         use Term::*;
         if self.any(&[Law]) && !self.any(&[Time, Unknown]) {
             return Some(Kind::Unclear);
         }
-        // "Phone No" is a number.
+        // A trailing "no" is not a negation: "Phone No" means a phone number.
         if !(self.names_messages() || self.any(&[Contact]))
             || self.ends_with(Not)
             || self.any(&[Activity])
@@ -384,13 +385,13 @@ fn compound(word: &str) -> Option<Vec<Term>> {
             let rest = from[end].as_ref()?;
             let part = word.get(start..end)?;
             let term = *TERMS.get(part)?;
-            // Other filler words are also prefixes that reverse the meaning, as in "désabonné".
+            // Only these filler words may be part of a compound. Others can be negating prefixes, like "des" in "désabonné".
             let is_joined = term != Term::Filler
                 || ["is", "has", "of", "to", "from", "all", "bulk", "flag"].contains(&part);
             is_joined.then(|| [&[term], &rest[..]].concat())
         });
     }
-    // Short terms add up to ordinary words, such as "noon".
+    // Require a term about consent or messages, or ordinary words would be split too: "noon" into "no" and "on".
     let is_telling = |term: &Term| {
         use Term::*;
         matches!(
@@ -460,7 +461,7 @@ pub(super) fn classify(heading: &str, file: FileKind) -> (Kind, Channel) {
         ("contactpermission" | "contactpermissions" | "contactallowed", FileKind::Events) => {
             Some(Kind::Topic)
         }
-        // A campaign's statistics count opt-outs.
+        // These plurals usually head a count in campaign statistics, rather than one person's opt-out.
         ("unsubscribes" | "unsubs" | "optouts", FileKind::Events) => Some(Kind::Possible),
         (name, _) if name.contains("contactdelivery") => Some(Kind::Plain),
         // These usually describe an order, a message or a support case.

@@ -80,7 +80,8 @@ pub(crate) struct FileConsent {
 pub(crate) enum Mark {
     Unchanged,
     OptedOut,
-    /// The mapping sets `unsubscribed` from a cell that says no, possibly in words that the server does not know.
+    /// The mapping sets `unsubscribed` from a cell that means no. The value is replaced with `false`, because the server may
+    /// not recognise the cell's wording.
     NotOptedOut,
 }
 
@@ -126,7 +127,7 @@ impl SignalConsent {
             self.state().files[file].pass = pass;
             settings.without_ids = pass == Pass::Observe;
             let mut reader = open(&settings)?;
-            // The import reports where a file is broken, and reads no further either.
+            // Stop silently at a read error. The import itself stops at the same place, and reports it.
             while reader.has_columns() && matches!(reader.next_row(), Ok(Some(_))) {
                 let (opt_outs, suppressions) = self.pending();
                 if settings.max_bytes.is_some() && opt_outs + suppressions > UPLOAD_OPT_OUTS {

@@ -38,7 +38,7 @@ pub(super) enum Word {
     Manual,
     /// The status of an order, a payment or a paid subscription.
     Commercial,
-    /// The same in an event log, but some mailing lists use it for people who have left.
+    /// A commercial status in an event log, but some mailing lists use it for people who have unsubscribed.
     Cancelled,
     /// A spreadsheet's error or uncalculated formula. It is not understood, but says nothing about the column's subject.
     Unavailable,
@@ -104,7 +104,7 @@ impl Word {
             _ if is_unavailable(text) => return Word::Unavailable,
             _ => {}
         }
-        // Spreadsheet errors, formulas, paths and doubts must not be reduced to the word in them.
+        // Matching ignores punctuation, so rule out values such as `=TRUE`, `/unsubscribe` and `yes?` first.
         if text.len() > VALUE_BYTES || text.starts_with(['#', '=', '/', '!']) || text.ends_with('?')
         {
             return Word::Unknown;
@@ -141,7 +141,7 @@ impl Word {
             .unwrap_or(Word::Unknown)
     }
 
-    /// The reason for not contacting someone that the word names.
+    /// The suppression reason that this word implies, if any.
     pub fn reason(self) -> Option<SuppressionReason> {
         match self {
             Word::Unsubscribed | Word::Unsubscribe => Some(SuppressionReason::Unsubscribed),
@@ -187,7 +187,8 @@ fn is_date(text: &str) -> bool {
     (digits >= DATE_DIGITS || is_short_date) && (is_numeric() || latest_time(text).is_some())
 }
 
-/// The time in a cell. If day and month could be either way round, the later reading protects an opt-out best.
+/// Parses the time in a cell. If the order of day and month is ambiguous, returns the later time, so that older consent
+/// cannot override an opt-out.
 pub(crate) fn latest_time(text: &str) -> Option<Timestamp> {
     let readings = [DateOrder::Day, DateOrder::Month].map(|order| {
         let mapping = Mapping {

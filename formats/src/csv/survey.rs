@@ -27,7 +27,7 @@ impl CsvRows {
         self.orders.as_ref().map(|(_, orders)| orders)
     }
 
-    /// Reads the table, up to any damage, to find the data columns that hold numbers.
+    /// Finds the data columns that hold numbers, by reading to the end of the table or to the first read error.
     pub fn find_numbers(&mut self, text_columns: &[String]) -> NumberColumns {
         let is_text = |field: &&Field| {
             let is_declined = text_columns.contains(&self.columns.names[field.column]);

@@ -14,12 +14,12 @@ use sojourn_journey::limits::{ATTRIBUTES, SIGNAL_IDENTIFIERS};
 use sojourn_journey::signal::Identifier;
 use std::cell::{Cell, RefCell};
 
-/// Bytes of a hook document.
+/// The maximum size of a hook document.
 const DOCUMENT_BYTES: usize = 32 << 10;
-/// Expressions in a hook document.
+/// The maximum number of expressions in a hook document.
 const EXPRESSIONS: usize = 200;
 
-/// The name of the current event.
+/// The variable that holds the current event in expressions.
 pub(super) const ITEM: &str = "item";
 /// The names that every expression can read.
 pub(super) const REQUEST_NAMES: [&str; 10] = [
@@ -58,7 +58,8 @@ const KEYS: [&str; 21] = [
     "answer",
 ];
 const METHODS: [&str; 5] = ["POST", "PUT", "PATCH", "DELETE", "GET"];
-/// Browsers run none of these as a page on the console's origin, given the headers that the server adds.
+/// The media types allowed in a custom response. Given the headers that the server adds, browsers run none of them as a page
+/// on the console's origin.
 const REPLY_TYPES: [&str; 4] = [
     "text/plain",
     "application/json",
@@ -66,17 +67,14 @@ const REPLY_TYPES: [&str; 4] = [
     "application/xml",
 ];
 
-/// Expressions, of which the first that has a value counts.
+/// Alternative expressions, tried in order until one yields a value.
 pub(super) type Choice = Vec<Expression>;
 
 /// A custom response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reply {
-    /// The status code.
     pub status: u16,
-    /// The media type.
     pub content_type: &'static str,
-    /// The body.
     pub body: String,
 }
 
@@ -98,7 +96,7 @@ pub(super) struct Suppress {
 
 #[derive(Debug)]
 pub(super) enum Data {
-    /// The first of these values or, if there are none, the item.
+    /// The data is the first value that these expressions yield, or the whole event if there are no expressions.
     Whole(Choice),
     Fields(Vec<(String, Choice)>),
 }
@@ -112,7 +110,7 @@ pub struct Definition {
     pub answer: Option<Reply>,
     /// Whether `suppress` is a list of rules, which needs feature level 9.
     pub has_rule_list: bool,
-    /// The features that the document needs, besides that of documents.
+    /// The cluster features that this document needs, beyond basic support for hook documents.
     pub features: Vec<Feature>,
     pub(super) methods: Vec<&'static str>,
     pub(super) handshake: Option<Handshake>,
@@ -327,7 +325,7 @@ impl<'a> Entry<'a> {
         matches!(self.node.kind, NodeKind::Map(_))
     }
 
-    /// Lets the expressions about an event that are parsed from now on read this name.
+    /// Brings a variable into scope for all per-event expressions that are parsed after this call.
     pub(super) fn declare(&self, name: &str) {
         let mut levels = self.parsed.levels.borrow_mut();
         if !levels.iter().any(|level| level == name) {
@@ -458,7 +456,7 @@ impl<'a> Entry<'a> {
         Ok(choice.unwrap_or_default())
     }
 
-    /// A map from names to values of the item.
+    /// Parses a map of at most `most` entries, from names to expressions about the current event.
     pub(super) fn named(&self, most: usize) -> Result<Vec<(String, Choice)>, String> {
         let entries = self.entries()?;
         if entries.len() > most {

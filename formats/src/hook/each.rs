@@ -7,7 +7,7 @@ use super::{EVENTS, Skip, Unreadable, too_many_events};
 use sojourn_journey::expr::Expression;
 use sojourn_journey::value::Value;
 
-/// Levels of nested lists.
+/// The maximum nesting depth of `each`.
 const LEVELS: usize = 6;
 
 /// One list, and the name of its current element.
@@ -44,7 +44,8 @@ pub(super) fn parse(entry: &Entry<'_>) -> Result<Vec<Level>, String> {
     Ok(levels)
 }
 
-/// Receives each event with a reader for it, or the reason that a branch has none with the value that it was sought in.
+/// A callback that receives each event and a [`Reader`] for it. If a nested list is missing or cannot be evaluated, it
+/// receives the reason and the parent value instead.
 pub(super) type Visit<'v> =
     dyn FnMut(Result<&Reader<'_>, Skip>, &Value) -> Result<(), Unreadable> + 'v;
 
@@ -61,7 +62,8 @@ pub(super) fn walk(
     }
 }
 
-/// `counts` has the elements that each level has had so far, because branches without events take time too.
+/// Visits the events below `depth`. `counts` totals the elements at each level, so that the limit also bounds the work spent
+/// on outer elements that contain no events.
 fn descend(
     levels: &[Level],
     depth: usize,
@@ -93,7 +95,7 @@ fn descend(
     if counts[depth] > EVENTS {
         return Err(too_many_events());
     }
-    // A list of one usually names the decoded body, whose lists are as large as those of a request.
+    // A single element at the outermost level is usually the whole decoded body, so it gets the larger, per-request budget.
     let budget = match depth + 1 < levels.len() && depth == 0 && list.len() == 1 {
         true => REQUEST_BUDGET,
         false => EVENT_BUDGET,

@@ -14,7 +14,7 @@ use sojourn_journey::value::Value;
 use sojourn_proto::v1;
 use std::collections::BTreeMap;
 
-/// Quotes, brackets and separators in a body. Parsed JSON can take a hundred bytes of memory for each.
+/// The maximum number of quotes, brackets and separators in a body. Once parsed, each can take a hundred bytes of memory.
 const STRUCTURE_BYTES: usize = 1 << 20;
 /// The budget of an expression about the whole request, which may copy the body several times.
 pub(super) const REQUEST_BUDGET: Base = Base::with_cost(1_000_000);
@@ -177,7 +177,7 @@ impl Definition {
     pub fn handshake(&self, scope: &Scope) -> Option<Reply> {
         let handshake = self.handshake.as_ref()?;
         let reader = scope.reader(REQUEST_BUDGET, None);
-        // A condition written for the handshake may not apply to the body of an event at all.
+        // An error means that this is not a handshake: the condition may fail to evaluate on an ordinary event's body.
         if reader.holds("handshake.when", &handshake.when) != Ok(true) {
             return None;
         }
@@ -211,14 +211,15 @@ impl Definition {
             let selected = self.select(reader);
             let undecided = budget.take_exceeded();
             let is_ignored = matches!(selected, Err(Skip::Ignored(_)));
-            // A limit that only the signal exceeds loses no opt-out, because those are read separately.
+            // The signal has its own budget, so that an expensive mapping cannot prevent opt-outs from being read.
             let (signal, id) = (reader.within(&signal_budget), items.fallback_id(request_id));
             let mut event = selected.and_then(|()| self.event(name, &signal, item, id));
             let mut opt_outs = match is_ignored {
                 true => Vec::new(),
                 false => Vec::from_iter(self.own_opt_out(reader)),
             };
-            // Existing documents rely on `where` to limit their single rule, for example to signed fields.
+            // A list of rules also applies to events that `where` ignores. A single rule does not, because existing
+            // documents rely on `where` to restrict it, for example to signed fields.
             for rule in self
                 .suppress
                 .iter()
@@ -238,7 +239,7 @@ impl Definition {
                 None => items.push(event, opt_outs, &item.to_json()),
             }
         })?;
-        // The whole request is about its only event, whose item may be just a recipient.
+        // With only one event, search the whole body for message IDs, because the item itself may be just a recipient.
         if let [only] = items.items.as_mut_slice() {
             for opt_out in &mut only.opt_outs {
                 opt_out.find_message_ids(&body.to_json());
@@ -350,7 +351,7 @@ impl Definition {
         let zone = zone.map(|name| sojourn_journey::reading::zone_or_offset(&name));
         let zone = zone.transpose().map_err(|why| format!("zone: {why}"))?;
         read_time("time", &text, zone).map(Some).map_err(|error| {
-            // The advice is written for the command line.
+            // The error suggests a command-line flag. Refer to the document's `zone` instead.
             match error.in_body().split_once("--time-zone ") {
                 Some((before, after)) => format!("{before}{after} (the document's `zone`)"),
                 None => error.in_body(),
@@ -410,7 +411,8 @@ impl Definition {
         OptOut::in_signal(self.readable_identifiers(reader), time)
     }
 
-    /// Consent needs its own time, because a new event can carry a copy of old consent.
+    /// Adds the consent that a rule reports. The rule must supply the time of consent, because a new event may merely repeat
+    /// consent that predates an opt-out.
     fn add_consent(&self, rule: &Suppress, reader: &Reader<'_>, event: &mut Event) {
         let address = reader.text("suppress.address", &rule.address);
         let (Ok(Some(address)), Ok(Some(time))) = (address, self.time(reader, &rule.time)) else {
@@ -424,8 +426,8 @@ impl Definition {
         });
     }
 
-    /// Applies a rule of `suppress`. An opt-out's time or note that cannot be read is left out. The note is read with
-    /// `signal`, because the opt-out does not depend on it.
+    /// Applies a `suppress` rule. An unreadable time or note is omitted rather than failing the opt-out. The note is
+    /// optional, so it is evaluated with `signal` and does not use up the budget for opt-outs.
     fn apply(
         &self,
         rule: &Suppress,

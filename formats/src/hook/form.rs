@@ -4,11 +4,11 @@ use super::Unreadable;
 use encoding_rs::{Encoding, UTF_8};
 use serde_json::{Map, Value, json};
 
-/// Fields in one form.
+/// The maximum number of fields in a form.
 const FIELDS: usize = 10_000;
-/// Levels that brackets in a field's name may nest. A deeper name is kept as it is.
+/// The maximum nesting depth of a field name such as `a[b][c]`. A deeper name is used as a flat key.
 const DEPTH: usize = 8;
-/// Bytes of a multipart boundary (RFC 2046, 5.1.1).
+/// The maximum length of a multipart boundary (RFC 2046, 5.1.1).
 const BOUNDARY_BYTES: usize = 70;
 
 /// Names and values, in the order of the request. A value is a string, or an object that describes a file.
@@ -141,7 +141,7 @@ fn keys(name: &str) -> Option<Vec<&str>> {
     (keys.len() <= DEPTH && keys.iter().all(|key| !key.is_empty())).then_some(keys)
 }
 
-/// Returns the value if something other than an object is in its way.
+/// Inserts `value` under nested keys. Returns it as the error if a parent key already holds something other than an object.
 fn insert(
     map: &mut Map<String, Value>,
     keys: &[&str],

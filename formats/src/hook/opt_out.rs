@@ -10,7 +10,7 @@ use std::fmt;
 
 /// The length of the local part of Sojourn's `Message-ID`s.
 const MESSAGE_ID_DIGITS: usize = 32;
-/// The most of them that are kept for one opt-out.
+/// The maximum number of `Message-ID`s kept for one opt-out.
 const MESSAGE_IDS: usize = 4;
 
 /// Why someone must not be contacted.
@@ -49,7 +49,6 @@ impl Reason {
 /// An opt-out, complaint or bounce.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct OptOut {
-    /// The reason.
     pub reason: Reason,
     /// The address, if the event has one.
     pub address: Option<String>,
@@ -69,11 +68,11 @@ pub struct OptOut {
     pub has_message_id: bool,
     /// Whether the event's own signal records it, provided that the signal is accepted.
     pub is_in_signal: bool,
-    /// The same for each delivery of its event. The server sets it.
+    /// A value that stays the same when the event is redelivered. The server sets it.
     pub fingerprint: u64,
-    /// Whether another event supplied its address, so that it needs no search. The server sets it.
+    /// Whether to skip searching for the address, because another event supplied it. The server sets it.
     pub skips_search: bool,
-    /// Whether only its search remains to be done. The server sets it.
+    /// Whether a retry has only the search for the address left to do. The server sets it.
     pub awaits_search: bool,
 }
 
@@ -104,7 +103,7 @@ impl OptOut {
         }
     }
 
-    /// The size of its texts.
+    /// The total length of the identifier values, address and note, which counts towards the request's size limit.
     pub fn bytes(&self) -> usize {
         let identifiers: usize = self.identifiers.iter().map(|i| i.value.len()).sum();
         identifiers + self.address.as_ref().map_or(0, String::len) + self.note.len()

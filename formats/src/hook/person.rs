@@ -13,7 +13,7 @@ use sojourn_proto::v1;
 /// The details of an event's person.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Person {
-    /// The event's ID for them.
+    /// The person's ID in the sending application, as given in the event.
     pub id: Identifier,
     /// The IDs that their record has had, oldest first. Never empty.
     pub same: Vec<Identifier>,

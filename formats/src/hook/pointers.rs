@@ -96,7 +96,7 @@ fn opt_out(hook: &v1::Hook, body: &RawValue) -> Option<OptOut> {
     OptOut::in_signal(identifiers.collect(), time(hook, body, &hook.time_at).ok())
 }
 
-/// Whether the second element of a list has a customer where the hook reads that of the first.
+/// Whether the hook reads its customer from a list's first element (`/0/…`) although the second element has one too.
 fn has_more_events(hook: &v1::Hook, list: &RawValue) -> bool {
     let below_first = hook
         .customer
@@ -198,7 +198,7 @@ fn value_at(body: &RawValue, at: &str) -> Result<Option<Value>, RowError> {
         .map_err(|why| RowError::new(place, format!("it is {why}")))
 }
 
-/// A text or number.
+/// Reads the string or number at a pointer as text. `what` describes the value in errors.
 fn text(body: &RawValue, at: &str, what: &str) -> Result<String, RowError> {
     let wrong =
         |found: &str| RowError::new(at, format!("it is {found}, expected {what} as a string"));

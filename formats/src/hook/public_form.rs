@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 /// The field that identifies the visitor.
 pub const EMAIL: &str = "email";
-/// Characters in one value.
+/// The maximum length of a field's value.
 const VALUE_CHARS: usize = 5_000;
 
 /// Whether a text is one bare address, without a display name or a comment.

@@ -7,10 +7,11 @@ use sojourn_journey::value::Value;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-/// The steps in each [`Budget`].
+/// The number of evaluation steps that each [`Budget`] allows.
 const TOTAL_COST: u64 = 100_000_000;
 
-/// A budget that a request's events share. Their signals have one, and everything that opt-outs depend on has another.
+/// An evaluation budget shared by all events of a request. Signals and opt-outs have separate budgets, so that expensive
+/// signals cannot prevent opt-outs from being read.
 pub(super) struct Budget {
     batch: Batch,
     exceeded: RefCell<Option<String>>,
@@ -33,12 +34,12 @@ impl Budget {
 pub(super) struct Reader<'a> {
     pub base: Base,
     pub bindings: Vec<(&'a str, &'a Value)>,
-    /// Present once the request is verified. Until then, a list has the same limit as in a journey.
+    /// Set once the request is verified. Until then, expressions have the same limit on list size as in a journey.
     pub budget: Option<&'a Budget>,
 }
 
 impl Reader<'_> {
-    /// A reader that also knows this name.
+    /// Returns a reader that also binds `name` to `value`.
     pub(super) fn with<'b>(&'b self, base: Base, name: &'b str, value: &'b Value) -> Reader<'b> {
         let mut bindings: Vec<(&'b str, &'b Value)> = self.bindings.clone();
         bindings.push((name, value));

@@ -8,9 +8,9 @@ use sojourn_journey::signal::Identifier;
 use sojourn_proto::v1;
 use std::fmt;
 
-/// Rules in `link`, and likewise in `about`.
+/// The maximum number of rules in each of `link` and `about`.
 const RULES: usize = 8;
-/// Bytes of a record's ID.
+/// The maximum length of a record's ID.
 const ID_BYTES: usize = 256;
 
 /// A record in the sending application, such as order 17.
@@ -28,14 +28,13 @@ impl fmt::Display for Record {
     }
 }
 
-/// Says that an event's customer has a record, or no longer has it.
+/// Links a record to the event's customer, or unlinks it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Link {
-    /// The record.
     pub record: Record,
-    /// Whether the record's other customers keep it.
+    /// Whether the record stays linked to its other customers.
     pub is_shared: bool,
-    /// Whether the customer loses the record.
+    /// Whether to remove the link instead of adding it.
     pub is_removed: bool,
 }
 
@@ -49,11 +48,11 @@ impl fmt::Display for Link {
 /// The records that an event concerns.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct About {
-    /// The first of these that has a customer counts.
+    /// The event is routed by the first of these records that is linked to a customer.
     pub records: Vec<Record>,
-    /// The type that their customer gets instead of the event's own.
+    /// If set, the record's customer receives a copy of the event with this signal type.
     pub copy_as: Option<String>,
-    /// The records that their customer gets, such as the return of an order.
+    /// Further records to link to that customer, such as the return of an order.
     pub gives: Vec<Record>,
 }
 

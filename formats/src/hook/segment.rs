@@ -13,9 +13,9 @@ use sojourn_journey::linking::Settings;
 use sojourn_journey::time::Time;
 use sojourn_proto::v1;
 
-/// Bytes of a batch.
+/// The maximum size of a batch.
 pub const BATCH_BYTES: usize = 512 << 10;
-/// Bytes of one call.
+/// The maximum size of one call.
 pub const CALL_BYTES: usize = 32 << 10;
 /// The types of call.
 pub const CALLS: [&str; 6] = ["track", "identify", "page", "screen", "group", "alias"];
@@ -39,7 +39,7 @@ pub fn identifier_names(key: &v1::WriteKey) -> [&str; 2] {
     .map(|(name, default)| if name.is_empty() { default } else { name })
 }
 
-/// The start of the type of every signal of a write key, with its dot.
+/// The prefix of all signal types sent with this hook's write key, including the trailing dot.
 pub fn type_prefix(hook: &v1::Hook) -> String {
     match hook.r#type.trim_end_matches('.') {
         "" => format!("{}.", hook.name),
@@ -142,7 +142,7 @@ impl<'a> Envelope<'a> {
             let fields = object(text);
             let opt_out = match &fields {
                 Ok(fields) => mapper.opt_out(fields, call),
-                // The call may only be too large.
+                // A call that was rejected only for its size can still carry an opt-out.
                 Err(_) => (serde_json::from_str(text).ok())
                     .and_then(|fields: Object| mapper.opt_out(&fields, call)),
             };
@@ -304,7 +304,8 @@ impl Mapper<'_> {
         event.signal.id = names::signal_id(text(&fields, "messageId")?.unwrap_or(fallback_id));
         event.signal.source = super::source(&self.source.hook.name);
         event.signal.time = self.time(&fields)?;
-        // The batch's context is copied last, because only valid calls count it against the request's size limit.
+        // Copy the batch's context only after validation. Invalid calls do not count it towards the request's size limit, so
+        // copying it for them would be unbounded work.
         if !data.contains_key("context") {
             for (name, value) in &self.context {
                 if !context.contains_key(name) {
@@ -333,7 +334,8 @@ impl Mapper<'_> {
             _ => text(fields, "anonymousId")?,
         };
         let identity = self.source.identity;
-        // Anyone can claim any pair of IDs, and merging two people would give one the other's address and opt-out.
+        // A browser key is public, so anyone can send any pair of IDs. Merging two people would give one the other's address
+        // and opt-out.
         if self.key.browser
             && user.is_some()
             && anonymous.is_some()
@@ -369,7 +371,7 @@ impl Mapper<'_> {
     /// The traits that this key may set and that fit in a customer's record.
     fn attributes(&self, traits: &Object, notes: &mut Vec<String>) -> Object {
         let mut traits: Vec<(&String, &Value)> = traits.iter().collect();
-        // An opt-out must not be the trait that is left out.
+        // Put consent traits first, so that the attribute limits never drop an opt-out.
         traits.sort_by_key(|(name, _)| !affects_consent(name));
         let mut attributes = Object::new();
         let (mut forbidden, mut too_large) = (Vec::new(), Vec::new());
@@ -413,7 +415,8 @@ impl Mapper<'_> {
         let Some(time) = time else {
             return Ok(None);
         };
-        // Servers have correct clocks, and their libraries may keep `sentAt` through long retries.
+        // Correct clock skew only for browsers. Servers have accurate clocks, and may resend an old `sentAt` when they
+        // retry.
         let sent_at = self.sent_at.filter(|_| self.key.browser);
         let skew = sent_at.map(|sent| self.source.now - sent.0);
         let skew = skew.filter(|skew| skew.abs() > SKEW).unwrap_or(0);

@@ -9,9 +9,9 @@ use sojourn_journey::value::Value;
 
 /// How far a signed time may be from the server's clock unless the document says otherwise, in microseconds.
 const TOLERANCE: i64 = 300_000_000;
-/// Signatures in one request.
+/// The maximum number of signatures checked in one request.
 const SIGNATURES: usize = 8;
-/// Amazon SNS topics that one hook accepts.
+/// The maximum number of Amazon SNS topics that one hook accepts.
 const TOPICS: usize = 32;
 
 /// How a sender proves who it is.
@@ -29,7 +29,6 @@ pub enum Algorithm {
     RsaSha256,
     /// RSA with PKCS #1 v1.5 padding and SHA-512.
     RsaSha512,
-    /// Ed25519.
     Ed25519,
     /// A JSON Web Token.
     Jwt,
@@ -58,7 +57,6 @@ const ALGORITHMS: [(&str, Algorithm); 11] = [
 /// A document's `verify`.
 #[derive(Debug)]
 pub struct Verify {
-    /// The algorithm.
     pub by: Algorithm,
     /// How far the signed time may be from the server's clock, in microseconds.
     pub tolerance: i64,
@@ -105,7 +103,8 @@ impl Topic {
             "aws-cn" => "amazonaws.com.cn",
             _ => return None,
         };
-        // Any other label could be someone's storage bucket, as in sns.s3-us-west-2.amazonaws.com.
+        // The region becomes part of a trusted host name, so check its form. Otherwise the host could be someone's S3
+        // bucket, such as sns.s3-us-west-2.amazonaws.com.
         let (area, number) = region.rsplit_once('-')?;
         let is_region = area.contains('-')
             && area.chars().all(|c| c.is_ascii_lowercase() || c == '-')
@@ -128,7 +127,7 @@ impl Verify {
         matches!(self.by, Algorithm::Equals | Algorithm::Basic)
     }
 
-    /// The feature that the algorithm needs, if the first hook documents did not have it.
+    /// The cluster feature that the algorithm needs, if it was added after hook documents were introduced.
     pub fn feature(&self) -> Option<Feature> {
         use Algorithm::{Ecdsa, Equals, HmacSha1, HmacSha256, Jwt};
         let is_original = matches!(self.by, HmacSha256 | HmacSha1 | Ecdsa | Jwt | Equals);

@@ -10,20 +10,21 @@ use std::borrow::Cow;
 use std::cell::Cell;
 
 pub(super) enum Fields {
-    /// These.
+    /// Only the listed attributes.
     Chosen(Vec<Field>),
-    /// All of an event but these.
+    /// All attributes except the listed ones.
     Others(Vec<String>),
 }
 
 pub(super) struct Field {
-    /// As the mapping has it.
+    /// The name as written in the mapping, including any type suffix.
     name: String,
-    /// Without the form that may follow it: `amount:number` may also be the name of an attribute.
+    /// The name split from its type suffix. It is tried second, because an attribute could literally be called
+    /// `amount:number`.
     bare: Option<(String, Form)>,
-    /// The form of what has this name; `None`: that of the file.
+    /// The type to use if `name` matches exactly; `None` keeps the type that the file declares.
     form: Option<Form>,
-    /// Whether an event had it.
+    /// Whether any event has had this attribute.
     seen: Cell<bool>,
 }
 
@@ -74,7 +75,7 @@ impl Fields {
         Fields::Others(others.chain(attributes.flatten()).collect())
     }
 
-    /// The object of these attributes; what says nothing is left out.
+    /// Builds a JSON object from the selected attributes, omitting empty and missing values.
     pub fn object(
         &self,
         event: &Event,
@@ -112,7 +113,7 @@ impl Fields {
         object.finished()
     }
 
-    /// Says which were in no event: their names may be wrong.
+    /// Warns about listed attributes that no event had, since their names may be misspelled.
     pub fn note_missing(&self, notes: &Notes) {
         let Fields::Chosen(fields) = self else { return };
         for field in fields.iter().filter(|field| !field.seen.get()) {
@@ -124,7 +125,7 @@ impl Fields {
     }
 }
 
-/// The value in this form, or in that of the file.
+/// Converts a value to JSON as the type `form`, or else as the type that the file declares.
 fn json(
     mapping: &ReadSettings,
     name: &str,

@@ -60,7 +60,7 @@ impl Row {
     }
 }
 
-/// A file that can be opened repeatedly. It stays the same file even if its path is given to another meanwhile.
+/// A file that can be read repeatedly. It is held open, so replacing the file at its path has no effect.
 #[derive(Clone)]
 pub(crate) struct Input {
     source: Source,
@@ -116,7 +116,7 @@ impl Input {
         unpack::parts(self.source.clone(), &self.limit(self.options.max_bytes))
     }
 
-    /// One of those parts.
+    /// Selects a sheet or archive entry that [`Input::parts`] lists.
     pub fn part(&self, name: &str) -> Input {
         let mut part = self.clone();
         (part.options.sheet, part.fields) = (Some(name.to_owned()), OnceLock::new());
@@ -166,7 +166,7 @@ impl Input {
         })
     }
 
-    /// Rewrites advice that names a flag which the reader of a list may not have.
+    /// Rewrites advice about command-line flags that the user may not have, as when uploading a list.
     pub fn advice(&self, message: &str) -> String {
         let message = message.replace(
             "if characters look wrong, specify its encoding with --encoding",
@@ -193,9 +193,9 @@ pub(crate) struct List {
 
 /// Yields every row of a list, including any title and header.
 pub(crate) enum ListRows {
-    /// With the width that rows must have, once that is known.
+    /// Delimited text, and the expected number of columns once it is known.
     Delimited(Box<Rows>, Option<usize>),
-    /// With the names of the fields, which come first, as a header on line 0.
+    /// JSON records, and their field names until those have been yielded as a header on line 0.
     Json(Option<Vec<String>>, Box<JsonTable>),
 }
 
@@ -225,7 +225,7 @@ impl ListRows {
         }
     }
 
-    /// Gives an error to each further row that does not fit a header of this width.
+    /// Marks subsequent rows as invalid if they do not fit a header of this width.
     pub fn expect_width(&mut self, width: usize) {
         if let ListRows::Delimited(_, expected) = self {
             *expected = Some(width);

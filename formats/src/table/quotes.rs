@@ -9,11 +9,11 @@ const LONGEST: u64 = 16 << 20;
 /// The most cells in a row. An empty cell takes one byte in the file, but dozens in memory.
 const CELLS: u32 = 100_000;
 
-/// Passes on what it reads, up to a quote that cannot be right.
+/// A reader that passes bytes through, and fails at the first malformed quote or oversized row.
 pub(super) struct Quotes<R> {
     raw: R,
     separator: u8,
-    /// What makes the next quote a part of the text.
+    /// The escape character inside quoted values, if any.
     escape: Option<u8>,
     place: RowState,
     last: u8,
@@ -21,14 +21,14 @@ pub(super) struct Quotes<R> {
     line: u64,
     /// The line on which the last quote was opened.
     opened: u64,
-    /// How many bytes have followed it.
+    /// The number of bytes since the last opening quote.
     length: u64,
     /// The bytes of the current row.
     row: u64,
     /// The separators in the current row.
     separators: u32,
     wrong: Option<String>,
-    /// The first line of each row that has been passed on. The `csv` crate would report that of any empty line before it.
+    /// The starting line of each row passed through. The `csv` crate's own line numbers are too low after empty lines.
     pub row_lines: VecDeque<u64>,
 }
 
@@ -37,22 +37,22 @@ pub(super) struct Quotes<R> {
 enum RowState {
     /// At the start of a value.
     Begin,
-    /// In a value without quotes around it; others in it are text.
+    /// In an unquoted value, where quotes are literal text.
     Plain,
     /// Between quotes.
     Quoted,
-    /// There, after a sign that makes the next one text.
+    /// Between quotes, just after the escape character.
     Escaped,
     /// After a quote that closes, unless another follows.
     Closed,
-    /// The same after a backslash, which some programs write before a quote that is a part of the text.
+    /// Like `Closed`, but the quote followed a backslash, which may have been meant to escape it.
     Doubtful,
-    /// In the blanks after it.
+    /// In whitespace after a closing quote.
     Blank,
 }
 
 impl<R: Read> Quotes<R> {
-    /// `line`: the one on which `raw` begins in its file.
+    /// `line` is the line of the file on which `raw` starts.
     pub fn new(raw: R, separator: u8, escape: Option<u8>, line: u64) -> Quotes<R> {
         Quotes {
             raw,
@@ -70,7 +70,7 @@ impl<R: Read> Quotes<R> {
         }
     }
 
-    /// Takes one byte; says what is wrong with it.
+    /// Advances the state machine by one byte. Returns an error message if the input is malformed.
     fn take(&mut self, byte: u8) -> Option<String> {
         self.length += 1;
         let last = std::mem::replace(&mut self.last, byte);
@@ -100,7 +100,7 @@ impl<R: Read> Quotes<R> {
                     self.line
                 ));
             }
-            // on one line nothing is lost by it
+            // Text after a closing quote is an error only if the value spans lines, because it may then have swallowed rows.
             (RowState::Closed | RowState::Blank, _) if self.opened < self.line => {
                 let closed = format!("is closed on line {}, in the middle of a value", self.line);
                 return Some(self.open(&closed));
@@ -144,7 +144,7 @@ impl<R: Read> Read for Quotes<R> {
             let count = self.raw.read(buffer)?;
             for (before, byte) in buffer[..count].iter().enumerate() {
                 self.wrong = self.take(*byte);
-                // the rows before it are read
+                // Return the bytes before the error first, so that the earlier rows are still read.
                 if self.wrong.is_some() && before > 0 {
                     return Ok(before);
                 }

@@ -16,7 +16,7 @@ fn read(document: &str, body: &Value) -> Result<Items, Unreadable> {
     preview::document_items("app", &Definition::parse(document).unwrap(), &request)
 }
 
-/// Its values are in the opposite order to its IDs.
+/// A Zoho CRM notification whose `affected_values` are in the reverse order of its `ids`.
 fn notification(module: &str, records: usize, values: impl Fn(usize) -> Value) -> Value {
     let ids = Vec::from_iter((0..records).map(|n| format!("r{n}")));
     let changes = (0..records).rev();

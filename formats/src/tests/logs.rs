@@ -1,4 +1,4 @@
-//! Event logs as other programs write them, and the public ones beside the repository.
+//! Tests on event logs as other tools write them, and on public data sets stored outside the repository.
 
 use super::*;
 use std::collections::HashMap;
@@ -185,7 +185,7 @@ fn events_of_a_log_have_ids_of_their_content() {
     assert_ne!(ids(&log("2", &["A"]))[0], found[0]);
 }
 
-/// A file of the public logs, in the folder that `SOJOURN_SHARED` names, else beside the checkout.
+/// Finds a public event log under `SOJOURN_SHARED`, or else next to the checkout. Reports a skipped test if it is missing.
 fn public(name: &str) -> Option<std::path::PathBuf> {
     let named = std::env::var_os("SOJOURN_SHARED").map(std::path::PathBuf::from);
     let beside = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared");
@@ -228,7 +228,7 @@ fn public_logs_have_all_their_cases_and_events() {
         ("bpic2012.xes.gz", 13_087, 262_200),
     ] {
         if let Some(path) = public(name) {
-            // as reports on paths read them
+            // Use the same settings as path reports.
             let mapping = Mapping {
                 data: Some(Vec::new()),
                 keep_types: true,

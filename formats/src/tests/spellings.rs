@@ -1,8 +1,8 @@
-//! The same table as many programs and people write it, and what is refused because it may mean two things.
+//! Tests the many ways of writing the same table, and that ambiguous input is rejected.
 
 use super::*;
 
-/// The two rows of `TWO` with a letter beyond ASCII.
+/// The expected rows of `TWO` when its first amount is replaced with `town`, a non-ASCII text.
 fn two_of(town: &str) -> Vec<String> {
     vec![
         format!(
@@ -152,7 +152,7 @@ fn times_are_read_as_people_and_programs_write_them_and_never_as_others() {
             pacific,
             "2026-03-06T05:30:00Z",
         ),
-        // clocks went back: twice half past one
+        // The clocks went back that night, so 1:30 occurred twice.
         ("Nov 1, 2026 1:30 AM PDT", pacific, "2026-11-01T08:30:00Z"),
         ("Nov 1, 2026 1:30 AM PST", pacific, "2026-11-01T09:30:00Z"),
         ("1772703000", "", "2026-03-05T09:30:00Z"),
@@ -400,7 +400,7 @@ fn events_of_several_sources_stay_apart_under_one_name() {
     );
     assert!(id(&found[1]).starts_with("depot/1-"), "{found:?}");
     assert_eq!(id(&found[1]), id(&found[3]));
-    // also where an import goes on in the middle
+    // The ID is the same when an import resumes partway through the file.
     let mut reader =
         Reader::from_bytes(events.into(), Format::Cloudevents, &named).expect("it opens");
     reader.skip_rows(1).expect("there is one");
@@ -468,7 +468,7 @@ fn cells_are_read_as_databases_and_spreadsheets_mean_them() {
         found.contains("on line 2, a quote follows a backslash") && found.contains("--escape '\\'"),
         "{found}"
     );
-    // only the last sign of a text
+    // The escaped quote is the last character of the value.
     let found = read(r#""5\"""#, "\"x\"", "");
     assert!(found.contains("check for a stray quote"), "{found}");
     let stated = good(r#"{"note":"say \"hi, you\""}"#);

@@ -14,7 +14,7 @@ use zip::ZipArchive;
 pub(super) type Archive = ZipArchive<Metered>;
 
 const WHAT: &str = "ZIP archive";
-/// Advice that readers without this flag replace.
+/// Advice for an archive with several files. `Input::advice` replaces it for uploads, which have no such flag.
 pub(crate) const CHOOSE_ENTRY: &str = "choose one with --entry";
 /// The most files in an archive.
 const ENTRIES: usize = 100_000;
@@ -128,8 +128,8 @@ pub(super) fn index(source: &Source) -> io::Result<(Archive, Vec<String>)> {
     Ok((archive, names))
 }
 
-/// An archive has each file's modification time twice. Some programs write two different times, which the `zip` crate
-/// refuses, so these patches repeat the time from the index.
+/// ZIP stores each file's modification time in both its local header and the central directory. Some programs write
+/// different times, which the `zip` crate rejects. Returns byte patches that make the local headers match.
 fn aligned_times(archive: &Archive, source: &Source) -> BTreeMap<u64, u8> {
     const LOCAL_OFFSET: u64 = 10;
     const INDEX_OFFSET: u64 = 12;

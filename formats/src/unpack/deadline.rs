@@ -15,7 +15,7 @@ thread_local! {
 )]
 pub struct ReadTimeout;
 
-/// The deadline under which a file was opened. Its decoders take it to their own threads.
+/// The deadline in effect when a file was opened. Decoders keep a copy, because their threads cannot see [`CURRENT`].
 #[derive(Clone, Copy)]
 pub(crate) struct Deadline(Option<Instant>);
 

@@ -9,7 +9,7 @@ use std::io;
 use std::rc::Rc;
 
 pub(super) struct MergedCells {
-    /// The ranges that start below the rows so far, the first one last.
+    /// The merged ranges not yet reached, in reverse order so that the next one can be popped.
     pending: Vec<Dimensions>,
     /// By column, the last row and the text of the range that covers it.
     current: BTreeMap<usize, (u32, Rc<str>)>,
@@ -29,7 +29,7 @@ impl MergedCells {
         }
     }
 
-    /// Completes a row that has values of its own. Rows must come in order.
+    /// Fills in the merged cells of a non-empty row. Rows must be passed in order.
     pub fn fill(&mut self, number: u32, row: &mut Vec<String>) -> io::Result<()> {
         self.current.retain(|_, (last, _)| number <= *last);
         if self.pending.is_empty() && self.current.is_empty() {
@@ -55,7 +55,8 @@ impl MergedCells {
         Ok(())
     }
 
-    /// A value that is alone in its row is a subheading, which does not spread sideways.
+    /// Activates the ranges that start in this row. `spreads` is false for a value that is alone in its row, which is a
+    /// subheading and must not be copied across columns.
     fn start_ranges(&mut self, number: u32, row: &[String], spreads: bool) {
         let has_heading = |column: &usize| self.has_heading.get(*column) == Some(&true);
         // Ranges overlap only in a damaged file. Skipping those keeps the work in proportion to the row's width.

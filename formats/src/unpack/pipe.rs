@@ -5,9 +5,9 @@ use super::{BUFFER, damaged};
 use std::io::{self, BufWriter, Cursor, Read, Write};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
-/// Chunks that wait to be read.
+/// The number of chunks that the decoder may queue ahead of the reader.
 const CHUNKS: usize = 2;
-/// Nested Parquet schemas are read recursively.
+/// The decoder thread's stack size. It is large because nested Parquet schemas are read recursively.
 const STACK_BYTES: usize = 64 << 20;
 
 enum Message {
@@ -35,7 +35,7 @@ pub(super) fn spawn(
         let mut out = BufWriter::with_capacity(BUFFER, Sender(sender.clone()));
         let decoded = decode(&mut out);
         let flushed = out.flush();
-        // Nobody is waiting for the result if this fails.
+        // Sending fails only if the reader has been dropped.
         let _ = sender.send(Message::End(decoded.and(flushed)));
     })?;
     Ok(Pipe {

@@ -19,7 +19,7 @@ pub(crate) struct Source {
     /// Counts the bytes read, for progress bars.
     read: Arc<AtomicU64>,
     deadline: Deadline,
-    /// Bytes that are returned instead of those at their positions.
+    /// Replacement bytes by file offset, applied to every read. They repair inconsistent ZIP headers.
     pub(super) patches: Arc<OnceLock<BTreeMap<u64, u8>>>,
 }
 
@@ -79,7 +79,7 @@ impl Read for Source {
             }
         }
         self.position += count as u64;
-        // Indexes and headers are read more than once.
+        // Cap the progress at the file's size, because indexes and headers are read more than once.
         let left = self.size.saturating_sub(self.read.load(Ordering::Relaxed));
         self.read
             .fetch_add(left.min(count as u64), Ordering::Relaxed);

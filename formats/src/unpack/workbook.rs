@@ -169,8 +169,8 @@ impl Sheet {
         Ok(MergedCells::new(ranges, self.notes.clone()))
     }
 
-    /// The columns in which 0 only stands in for the results of formulas. XlsxWriter saves it unless it is given a result,
-    /// and marks the workbook for recalculation.
+    /// Finds the columns whose formula results are all a placeholder 0. XlsxWriter saves 0 for a formula that it was given
+    /// no result for, and marks the workbook for recalculation.
     fn uncalculated_columns(&mut self) -> io::Result<BTreeSet<u32>> {
         let (mut zeros, mut results) = (BTreeSet::new(), BTreeSet::new());
         if !(self.survey.has_formulas && self.survey.needs_recalculation) {

@@ -31,7 +31,8 @@ const RANGE_BYTES: u64 = 64;
 
 thread_local! {
     static KEYS: RandomState = RandomState::new();
-    /// The keyed hash of the last workbook that passed. An import opens its file several times.
+    /// The keyed hash and result of the last workbook that passed the check, cached because an import opens its file several
+    /// times.
     static LAST_PASSED: Cell<Option<(u64, Survey)>> = const { Cell::new(None) };
 }
 
@@ -162,7 +163,7 @@ impl Estimate {
         let (mut buffer, mut depth, mut checked) = (Vec::new(), 0_usize, 0);
         // The depth of the outermost element whose content is collected into one value.
         let mut value_depth = None;
-        // Whether the part has shown itself to be one whose text stays in memory.
+        // Whether this part has shared strings or defined names, whose text calamine keeps in memory.
         let mut keeps_text = false;
         loop {
             buffer.clear();
@@ -200,7 +201,8 @@ impl Estimate {
                 Ok(Event::Eof) => return Ok(()),
                 Ok(_) if keeps_text && value_depth.is_some() => self.memory += length,
                 Ok(_) => {}
-                // calamine reads on after a wrong end tag. At any other error it stops too, and decides whether it matters.
+                // calamine continues past a mismatched end tag, so the rest of the part would go unchecked. Other syntax
+                // errors stop calamine too, so they are left for it to report.
                 Err(
                     error @ (Error::Io(_)
                     | Error::IllFormed(IllFormedError::MismatchedEndTag { .. })),

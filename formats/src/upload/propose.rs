@@ -96,7 +96,7 @@ pub(super) fn stages(layout: &Layout) -> Vec<Option<String>> {
         .collect()
 }
 
-/// Ten-digit IDs would pass for Unix times.
+/// Whether the heading names an ID. Such columns are never dates, although ten-digit IDs would parse as Unix times.
 fn is_identifier(column: &Column) -> bool {
     snake_case(&column.name).rsplit('_').next() == Some("id")
 }

@@ -64,7 +64,8 @@ fn needs_quotes(text: &str) -> bool {
     text.is_empty() || text.trim() != text || text.contains(['"', ',', ';', '\t', '\r', '\n'])
 }
 
-/// Phone numbers, handles and random IDs such as `-Nx4_a` cannot call anything, and must stay intact for joins.
+/// Whether text must be escaped to stop a spreadsheet from running it as a formula. Phone numbers, handles and IDs such as
+/// `-Nx4_a` are exempt: they cannot call a function, and must stay intact for joins.
 fn is_formula(text: &str) -> bool {
     let text = text.trim_start();
     let is_inert = |c: char| c.is_alphanumeric() || "_-. ".contains(c);
@@ -93,7 +94,7 @@ impl<W: Write> JsonLines<W> {
             out.write_all(b":")?;
             match cell {
                 Cell::Null => out.write_all(b"null")?,
-                // In valid JSON, a line break can only be white space.
+                // Removing line breaks is safe, because valid JSON has them only between tokens.
                 Cell::Text(json) if column.kind == ColumnType::Json => json
                     .split(['\r', '\n'])
                     .try_for_each(|line| out.write_all(line.as_bytes()))?,

@@ -20,7 +20,7 @@ const STRUCT: u8 = 12;
 
 pub(super) struct Checked {
     source: Source,
-    /// The limit on the memory that all pages take together, and what those read so far take.
+    /// The limit on the total decompressed size of all pages. `page_bytes` is the running total.
     max_bytes: Option<u64>,
     page_bytes: AtomicU64,
 }
@@ -60,7 +60,7 @@ fn check_page(header: &[u8]) -> Result<u64> {
     let mut numbers = Vec::new();
     while let Some(field) = bytes.next() {
         match field & 0x0f {
-            // Signed numbers have their sign in the lowest bit.
+            // Integers are zigzag-encoded, so halving decodes a non-negative one.
             I32 if field >> 4 > 0 => numbers.push(varint(&mut bytes) / 2),
             STRUCT if numbers.len() >= 3 && bytes.next() == Some(0x15) => {
                 if numbers[1] > PAGE_BYTES || varint(&mut bytes) / 2 > PAGE_VALUES {

@@ -7,7 +7,7 @@ use std::io::{self, Read};
 
 /// The most columns and groups.
 const ELEMENTS: u64 = 4_096;
-/// The most groups above a column.
+/// The maximum nesting depth of groups.
 const DEPTH: usize = 64;
 /// The most bytes in the full names of all columns and groups together.
 const PATH_BYTES: u64 = 4 << 20;
@@ -64,8 +64,8 @@ struct Element {
     children: u64,
 }
 
-/// The type of a field of an element, given the IDs that lead to it. The library reads these fields whatever type they
-/// declare, so with another type it would see a different schema from the one that was measured.
+/// The Thrift type that a schema element's field must have, given its path of field IDs. The `parquet` crate ignores the
+/// declared types of these fields, so a false declaration would make it parse a different schema from the one measured here.
 fn known_type(ids: &[u64]) -> Option<u8> {
     // Field 10 is the logical type: decimal (5), time (7), timestamp (8), integer (10), variant (16) or a shape (17, 18).
     Some(match ids {
