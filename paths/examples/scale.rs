@@ -1,4 +1,5 @@
-//! How long edges and variants of many events take: a log in XES from the standard input, so many times with new cases.
+//! Measures the CPU time and memory of reports on a large log. Reads XES from standard input, and copies its cases as many
+//! times as the argument says.
 //!
 //! ```sh
 //! zcat bpic2012.xes.gz | cargo run --release -p sojourn-paths --example scale -- 25
@@ -9,7 +10,7 @@ use sojourn_paths::{Event, LogBuilder, Query, report};
 use std::error::Error;
 use std::io::Write as _;
 
-/// Of this process so far: seconds of CPU, and the most MiB.
+/// This process's CPU time in seconds, and its peak resident memory in MiB.
 fn used() -> Result<(f64, f64), Box<dyn Error>> {
     let stat = std::fs::read_to_string("/proc/self/stat")?;
     let fields = stat.rsplit(')').next().unwrap_or_default();
@@ -63,7 +64,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         log.cases()
     )?;
     for name in ["dfg", "variants", "dfg,variants", "all"] {
-        // from here on the peak is that of the query
+        // Reset the peak memory, so that it measures only this query.
         std::fs::write("/proc/self/clear_refs", "5")?;
         let (before, held) = used()?;
         let found = report::make(name, &log, &Query::default())?;

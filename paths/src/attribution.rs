@@ -10,7 +10,7 @@ use serde::Serializer;
 use serde_json::Value;
 use std::collections::{BTreeMap, HashMap};
 
-/// The most channels: the chain is solved in the third power of their number.
+/// The maximum number of channels. Solving the Markov chain takes cubic time in this number.
 pub const CHANNELS: usize = 1_000;
 
 /// Paths of touches, and how often each ended with a conversion or without one.
@@ -30,22 +30,20 @@ struct Path {
     value: f64,
 }
 
-/// Why a path cannot be taken.
+/// Why a path was rejected.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum PathError {
-    /// Nothing is in it.
     #[error("the path is empty, expected channels such as mail > ads > shop")]
     Empty,
     /// A touch is missing between two others.
     #[error("the path {0:?} has an empty channel")]
     Blank(String),
-    /// The name is needed for an end of the path.
+    /// A channel is named `__START__` or `__END__`.
     #[error("the channel {0:?} has a reserved name; rename it in the file")]
     Reserved(String),
-    /// There are too many.
     #[error("there are more than {CHANNELS} channels; combine some of them")]
     TooMany,
-    /// What is counted must be 0 or more.
+    /// A count is negative or not finite.
     #[error("{0} is not a valid number of paths")]
     Count(f64),
 }
@@ -124,7 +122,6 @@ impl Touches {
         self.paths.len()
     }
 
-    /// Whether there are none.
     pub fn is_empty(&self) -> bool {
         self.paths.is_empty()
     }
@@ -161,7 +158,7 @@ impl Touches {
         }
     }
 
-    /// Divides an amount that each path has among the channels, by each model.
+    /// Distributes each path's `amount`, such as its conversions or their value, among the channels under every model.
     fn models(&self, chain: &Chain, amount: fn(&Path) -> f64) -> Credits {
         let mut models = Credits::new();
         for (name, weights) in MODELS {
@@ -186,7 +183,7 @@ impl Touches {
         models
     }
 
-    /// A value for each channel.
+    /// Maps each channel's name to its rounded entry in `values`.
     fn named(&self, values: &[f64]) -> BTreeMap<String, f64> {
         let pairs = self.channels.iter().zip(values);
         let pairs = pairs.map(|(name, value)| (name.clone(), decimal(*value)));
@@ -196,7 +193,7 @@ impl Touches {
 
 const MARKOV: &str = "markov_order1";
 
-/// The weights of a model. The Markov model has none for a single path, and gets the linear ones.
+/// Looks up a model's weight function. The Markov model has no per-path weights, so it falls back to the linear model's.
 pub(crate) fn weights(name: &str) -> Option<Weights> {
     let name = if name == MARKOV { "linear" } else { name };
     MODELS
@@ -204,7 +201,7 @@ pub(crate) fn weights(name: &str) -> Option<Weights> {
         .find_map(|(model, weights)| (*model == name).then_some(*weights))
 }
 
-/// How much each touch of a path counts, in proportion.
+/// Computes the relative weight of each touch in a path.
 type Weights = fn(&[usize]) -> Vec<f64>;
 
 const MODELS: [(&str, Weights); 6] = [
@@ -220,11 +217,12 @@ const MODELS: [(&str, Weights); 6] = [
         }
     }),
     ("decay_half_per_step", |path| {
-        // far from the end the weight is nothing, as the double says too
+        // In a very long path, the earliest weights harmlessly underflow to 0.
         let steps = (0..path.len()).rev();
         steps.map(|to_end| 0.5_f64.powf(to_end as f64)).collect()
     }),
-    // exact where a set of channels is worth the conversions of the paths that need no other
+    // Equal credit for each distinct channel. This is the exact Shapley value if a set of channels is worth the conversions
+    // of the paths that use only those channels.
     ("shapley", |path| {
         let mut known = std::collections::HashSet::new();
         let first = path.iter().map(|touch| known.insert(*touch));

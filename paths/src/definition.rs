@@ -11,39 +11,39 @@ use std::collections::BTreeMap;
 mod merge;
 mod view;
 
-/// The longest text of a definition.
+/// The maximum size of a definition, in bytes.
 pub const LONGEST: usize = 1 << 20;
-/// A path ends after this silence, in microseconds, unless the definition says otherwise.
+/// The default period of inactivity that ends a path, in microseconds.
 const SILENCE: i64 = 30 * 24 * 3_600 * 1_000_000;
 
-/// What is between the type of a signal and the numbers of the conditions that it fulfils.
+/// Separates a signal's type from the indices of the stages whose `where` it satisfies. See [`Definition::marked`].
 pub(crate) const MARK: char = '\u{1f}';
 
-/// A definition, checked.
+/// A path definition. [`Definition::read`] parses and validates it.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Definition {
-    /// What it is called.
+    /// The definition's name.
     pub paths: String,
-    /// For people.
+    /// A human-readable title.
     #[serde(default)]
     pub title: String,
     /// The stages, in the order in which they are drawn. A signal belongs to the first that names it.
     #[serde(default)]
     pub stages: Vec<Stage>,
-    /// Signals that count under their own names.
+    /// Signal types that appear in paths under their own names, rather than as a stage.
     #[serde(default, deserialize_with = "one_or_many")]
     pub touchpoints: Vec<String>,
-    /// What is known of paths: for each name where it comes from, as in `signal.data.amount`.
+    /// Each variable's name and the expression that sets it, such as `signal.data.amount`.
     #[serde(default)]
     pub variables: BTreeMap<String, Source>,
-    /// The stage, or one of the touchpoints, for which customers come.
+    /// The stage or touchpoint that counts as a conversion.
     #[serde(default)]
     pub goal: Option<String>,
     /// Where a path ends, and the next touchpoint begins another.
     #[serde(default)]
     pub ends: Ends,
-    /// Whether touchpoints of one stage that follow one another are one.
+    /// How to treat consecutive events of the same stage or touchpoint.
     #[serde(default)]
     pub repeats: Repeats,
 }
@@ -54,12 +54,11 @@ pub struct Definition {
 pub enum Source {
     /// An expression.
     From(String),
-    /// The same as in a journey, which says the type as well; values are compared as texts and as numbers here.
+    /// The `{ type, from }` form that journeys use. Reports compare values as text or as numbers, whatever the declared
+    /// type.
     Typed {
-        /// The type.
         #[serde(default, rename = "type")]
         kind: Option<String>,
-        /// The expression.
         from: String,
     },
 }
@@ -77,32 +76,32 @@ impl Source {
     }
 }
 
-/// A milestone on the way: `on`, `all` or `sequence` leads to it.
+/// A milestone in a path. Exactly one of `on`, `all` and `sequence` says how it is reached.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Stage {
-    /// What it is called.
+    /// The stage's name.
     pub stage: String,
-    /// Any signal of these types; `bank.*` is all that begin so.
+    /// The stage is reached by any signal of these types; `bank.*` matches a prefix.
     #[serde(default, deserialize_with = "one_or_many")]
     pub on: Vec<String>,
-    /// The last of these types, once all of them have come, in any order.
+    /// The stage is reached once all of these types have occurred, in any order.
     #[serde(default, deserialize_with = "one_or_many")]
     pub all: Vec<String>,
-    /// The last of these types, when they come in this order; others may come between them.
+    /// The stage is reached once these types have occurred in order, possibly with others in between.
     #[serde(default, deserialize_with = "one_or_many")]
     pub sequence: Vec<String>,
-    /// The time from the first of them to the last, in microseconds.
+    /// The maximum time from the first to the last signal of `all` or `sequence`, in microseconds.
     #[serde(default, deserialize_with = "within")]
     pub within: Option<i64>,
-    /// Which of these signals count: an expression such as `signal.data.amount > 0`. Who has the signals says which fulfil it
-    /// ([`Definition::marked`]).
+    /// A condition that the signals must satisfy, such as `signal.data.amount > 0`. The code that builds the log evaluates
+    /// it, and records the result with [`Definition::marked`].
     #[serde(default, rename = "where")]
     pub where_: Option<String>,
 }
 
 impl Stage {
-    /// The types that it waits for, in any of the three ways.
+    /// The signal types in whichever of `on`, `all` and `sequence` is set.
     pub(crate) fn kinds(&self) -> &[String] {
         [&self.on, &self.all, &self.sequence]
             .into_iter()
@@ -115,10 +114,10 @@ impl Stage {
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Ends {
-    /// Silence, in microseconds; `None`: however long, it ends no path.
+    /// The period of inactivity that ends a path, in microseconds; `None` for no timeout.
     #[serde(deserialize_with = "silence")]
     pub after: Option<i64>,
-    /// These stages.
+    /// The stages or touchpoints that end a path.
     #[serde(deserialize_with = "one_or_many")]
     pub at: Vec<String>,
 }
@@ -132,14 +131,14 @@ impl Default for Ends {
     }
 }
 
-/// What becomes of touchpoints of one stage that follow one another.
+/// How to treat consecutive events of the same stage or touchpoint.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Repeats {
-    /// They are one.
+    /// Collapse them into the first event.
     #[default]
     Merge,
-    /// Each counts.
+    /// Keep every event.
     Keep,
 }
 
@@ -256,7 +255,7 @@ impl Definition {
             .any(|pattern| fits(pattern, kind))
     }
 
-    /// The conditions of stages on their signals, with the numbers and names of the stages.
+    /// The index, name and `where` expression of each stage that has a condition.
     pub fn conditions(&self) -> impl Iterator<Item = (u32, &str, &str)> {
         let stages = (0..).zip(&self.stages);
         stages.filter_map(|(at, stage)| Some((at, &*stage.stage, stage.where_.as_deref()?)))
@@ -268,7 +267,8 @@ impl Definition {
         asking.any(|stage| stage.kinds().iter().any(|pattern| fits(pattern, kind)))
     }
 
-    /// The name under which a signal goes into a log for [`Self::view`]: its type, and which conditions it fulfils.
+    /// The activity name to record for a signal in a log meant for [`Self::view`]: its type, followed by the index of each
+    /// matching stage whose condition it satisfies. `fulfils` evaluates a stage's condition.
     pub fn marked<'a>(&self, kind: &'a str, fulfils: impl Fn(u32) -> bool) -> Cow<'a, str> {
         let mut name = Cow::Borrowed(kind);
         for (number, ..) in self.conditions() {
@@ -308,7 +308,8 @@ impl Definition {
         if query.goals.is_empty() {
             query.goals.extend(self.goal.clone());
         }
-        // If paths never end, as in an imported log, nothing tells those in progress from drop-offs.
+        // Leave `ends` unset if paths never end, as in an imported log, because open paths cannot then be told from
+        // drop-offs.
         if self.ends.after.is_some() || !self.ends.at.is_empty() {
             query.ends.get_or_insert_with(|| PathEnds {
                 at: self.ends.at.clone(),
@@ -331,7 +332,7 @@ fn no_break_space(text: &str) -> Option<usize> {
     text.lines().position(has_one).map(|index| index + 1)
 }
 
-/// Whether a name is the one of a pattern; `bank.*` is all that begin so.
+/// Whether a signal type matches a pattern. A trailing `*`, as in `bank.*`, matches any suffix.
 pub fn fits(pattern: &str, kind: &str) -> bool {
     match pattern.strip_suffix('*') {
         Some(begin) => kind.starts_with(begin),

@@ -7,60 +7,60 @@ use std::fmt::Write as _;
 
 /// The longest name of a stage.
 const NAME: usize = 32;
-/// The stage of customers whose path began in one of several ways.
+/// The extra first stage, which is added if the paths start with different activities.
 const BEGUN: &str = "begun";
-/// The stage of those who stop where others go on.
+/// The end stage for customers who time out at an activity where some of the paths end.
 const STOPPED: &str = "stopped";
-/// Customers who are tried at most, of all alike.
+/// The maximum number of customers that [`Draft::prove`] replays, sampled evenly.
 const TRIED: usize = 5_000;
 
-/// Along which paths.
+/// Selects the paths that a draft follows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Along {
     /// This many of the most frequent paths.
     Top(usize),
-    /// These; what nobody took is left out.
+    /// These sequences of activities. Any that no customer took is ignored.
     These(Vec<Vec<String>>),
 }
 
-/// A journey that nobody has changed yet.
+/// A journey generated from observed paths.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Draft {
-    /// Its text.
+    /// The journey's YAML.
     pub text: String,
-    /// Paths that it follows.
+    /// The number of paths that the journey follows.
     pub paths: usize,
-    /// Customers who took them.
+    /// The number of customers who took those paths.
     pub customers: u64,
-    /// All customers.
+    /// The number of customers in the whole log.
     pub of: u64,
     /// The stage of each activity.
     stages: BTreeMap<String, String>,
     followed: BTreeSet<Vec<Activity>>,
-    /// Its first stage is [`BEGUN`].
+    /// Whether the journey starts with the extra stage [`BEGUN`].
     begun: bool,
 }
 
-/// What the draft does with customers who took its paths.
+/// The result of replaying customers through a draft.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Proof {
-    /// How many were tried.
+    /// The number of customers replayed.
     pub customers: u64,
-    /// They go through the stages of what they did.
+    /// How many visited exactly the stages that correspond to their path.
     pub same: u64,
-    /// It stops them because they waited longer than most.
+    /// How many timed out and ended in the `stopped` stage.
     pub stopped: u64,
 }
 
-/// A way that somebody took.
+/// An observed transition from one activity to another.
 type Edge<'a> = (&'a str, &'a str);
 
 /// The paths that a journey is made of.
 #[derive(Default)]
 struct Chosen<'a> {
-    /// The activities, in the order in which the paths come to them.
+    /// The activities, in order of first appearance.
     activities: Vec<&'a str>,
-    /// How often each way was taken.
+    /// How often each transition was taken.
     edges: BTreeMap<Edge<'a>, u64>,
     starts: Vec<&'a str>,
     ends: BTreeSet<&'a str>,
@@ -85,7 +85,7 @@ impl<'a> Chosen<'a> {
         }
     }
 
-    /// The ways out of an activity, the most frequent first.
+    /// The transitions from an activity, most frequent first.
     fn ways(&self, from: &str) -> Vec<(&'a str, u64)> {
         let ways = self.edges.iter().filter(|((a, _), _)| *a == from);
         let mut ways: Vec<(&str, u64)> = ways.map(|((_, to), times)| (*to, *times)).collect();
@@ -95,7 +95,8 @@ impl<'a> Chosen<'a> {
 }
 
 impl Draft {
-    /// Writes a journey of this name. `goals`: activities that end it well. `None`: nobody took these paths.
+    /// Generates a journey called `name`, in which ending at one of the `goals` is a conversion. Returns `None` if no
+    /// customer took the selected paths.
     pub fn new(log: &Log, name: &str, along: &Along, goals: &[String]) -> Option<Draft> {
         let mut chosen = Chosen::default();
         let mut followed = BTreeSet::new();
@@ -143,8 +144,8 @@ impl Draft {
         })
     }
 
-    /// Sends customers who took its paths through it. `walk`: the stages through which signals of these types, at these times,
-    /// lead a customer.
+    /// Replays a sample of the customers who took the draft's paths. `walk` runs the journey on one customer's signal types
+    /// and times, and returns the stages visited.
     pub fn prove(&self, log: &Log, walk: impl Fn(&[(&str, i64)]) -> Vec<String>) -> Proof {
         let every = (self.customers as usize).div_ceil(TRIED).max(1);
         let (mut proof, mut number) = (Proof::default(), 0);
@@ -243,7 +244,7 @@ fn line(text: &mut String, line: &str) {
     let _ = writeln!(text, "{line}"); // writing to a String does not fail
 }
 
-/// The time within which 95 % went on by the slowest of these ways, rounded up to its largest unit.
+/// The longest 95th-percentile wait among these transitions, rounded up to whole days, hours, minutes or seconds.
 fn longest(dfg: &[types::Edge], from: &str, ways: &[(&str, u64)]) -> Option<String> {
     let waits = dfg
         .iter()
@@ -253,11 +254,11 @@ fn longest(dfg: &[types::Edge], from: &str, ways: &[(&str, u64)]) -> Option<Stri
         .fold(0.0, f64::max);
     let units = [(86_400.0, "d"), (3_600.0, "h"), (60.0, "m"), (1.0, "s")];
     let (each, unit) = units.into_iter().find(|(each, _)| seconds >= *each)?;
-    // a whole unit more where it is one exactly: the signal that comes then is in time
+    // Round an exact value up too, so that a signal at exactly the percentile arrives before the timeout.
     Some(format!("{}{unit}", (seconds / each).floor() + 1.0))
 }
 
-/// The stage of each activity: the end of its name, as stages are called, each once.
+/// Derives a unique, valid stage name for each activity from the part of its name after the last dot.
 fn names<'a>(activities: &[&'a str]) -> BTreeMap<&'a str, String> {
     let mut taken = BTreeSet::from([BEGUN.to_owned(), STOPPED.to_owned()]);
     let mut names = BTreeMap::new();

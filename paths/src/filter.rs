@@ -20,107 +20,108 @@ use serde_json::Value;
 use std::collections::BTreeMap;
 use std::ops;
 
-/// The deepest nesting of `not` and `any`: more is nothing that people write.
+/// The maximum nesting depth of `not` and `any`.
 const DEEPEST: usize = 16;
-/// The most conditions of a query: each is tried on every case.
+/// The maximum number of conditions in a query, since each is evaluated for every case.
 const MOST: usize = 1_000;
 
-/// Conditions, all of which a case fulfils. A key that is left out is none.
+/// A set of conditions that a case must all satisfy. Omitted keys match every case.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Filter {
-    /// It has one of these activities.
+    /// The case contains at least one of these activities.
     #[serde(deserialize_with = "one_or_many")]
     pub has: Vec<String>,
-    /// It has none of these.
+    /// The case contains none of these activities.
     #[serde(deserialize_with = "one_or_many")]
     pub lacks: Vec<String>,
-    /// It has one of these more than once.
+    /// The case contains one of these activities more than once.
     #[serde(deserialize_with = "one_or_many")]
     pub repeats: Vec<String>,
-    /// It begins with one of these.
+    /// The case starts with one of these activities.
     #[serde(deserialize_with = "one_or_many")]
     pub begins: Vec<String>,
-    /// It ends with one of these.
+    /// The case ends with one of these activities.
     #[serde(deserialize_with = "one_or_many")]
     pub ends: Vec<String>,
-    /// It has an event that fulfils all of this.
+    /// The case has an event that matches this condition.
     pub event: Option<One>,
-    /// The second comes directly after the first.
+    /// The pair's second activity directly follows its first.
     pub directly: Option<Pair>,
-    /// The second comes at some time after the first.
+    /// The pair's second activity occurs at any point after its first.
     pub later: Option<Pair>,
-    /// The seconds between the two, at least once.
+    /// The seconds between the two activities of `directly` or `later`. One matching occurrence is enough.
     pub wait_s: Range,
-    /// These are all its activities, in this order.
+    /// The case has exactly this sequence of activities.
     #[serde(deserialize_with = "one_or_many")]
     pub path: Vec<String>,
-    /// It takes this link of a report on flows.
+    /// The case takes this link in a flow report.
     pub flow: Option<Flow>,
-    /// It gets so far in a funnel.
+    /// The case reaches, or stops at, a given funnel step.
     pub funnel: Option<Depth>,
-    /// It is counted in this cell of a pivot table.
+    /// The case is counted in this cell of a pivot table.
     pub cell: Option<Cell>,
-    /// It is counted in this cell of the cohorts.
+    /// The case is counted in this cell of a cohort report.
     pub cohort: Option<CohortCell>,
-    /// Its conversion is credited to this channel.
+    /// One of the case's conversions is credited to this channel.
     pub credited: Option<Credited>,
-    /// Whether it reached a goal.
+    /// Whether the case reached a goal.
     pub converted: Option<bool>,
-    /// When it first reached a goal.
+    /// When the case first reached a goal.
     pub converted_at: Option<Span>,
-    /// One of its conversions has a number in the measure.
+    /// One of the case's conversions has a numeric value for the query's `measure`.
     pub converted_with_value: bool,
-    /// When it ended, according to the query's `ends`.
+    /// When the case ended, according to the query's `ends`.
     pub exited: Option<Span>,
-    /// Whether it has yet to end.
+    /// Whether the case is still in progress.
     pub open: Option<bool>,
-    /// Whether a merge ended it.
+    /// Whether the case is an execution that ended because its customer was merged with another.
     pub merged: Option<bool>,
-    /// It began in one of these versions of the journey.
+    /// The case started in one of these versions of the journey.
     #[serde(deserialize_with = "numbers")]
     pub version: Vec<u32>,
-    /// Its variables have these values: each is a text or a number, one of a list, or between `min` and `max`; `null`: unknown.
+    /// The required value of each variable: a string, a number, a list of alternatives, a range with `min` and `max`, or
+    /// `null` for a missing value.
     pub vars: BTreeMap<String, Value>,
-    /// The same for any properties. With `event.*`, one of its events must match.
+    /// Like `vars`, for any property. With `event.*`, at least one of the case's events must match.
     #[serde(rename = "where")]
     pub where_: Where,
-    /// How many events it has.
+    /// The number of events in the case.
     pub events: Range,
-    /// The seconds from its first event to its last.
+    /// The seconds from the case's first event to its last.
     pub duration_s: Range,
-    /// When its first event was.
+    /// The case's first event is in this time range.
     pub begun: Span,
-    /// When its last event was.
+    /// The case's last event is in this time range.
     pub ended: Span,
-    /// When all its events were.
+    /// All of the case's events are in this time range.
     pub inside: Span,
-    /// When one of its events was, or more.
+    /// At least one of the case's events is in this time range.
     pub touching: Span,
-    /// It fulfils one of these.
+    /// The case matches at least one of these filters.
     pub any: Vec<Filter>,
-    /// It does not fulfil this.
+    /// The case does not match this filter.
     pub not: Option<Box<Filter>>,
 }
 
-/// One event.
+/// Conditions that a single event must all satisfy.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct One {
-    /// It is one of these.
+    /// The event has one of these activities.
     #[serde(deserialize_with = "one_or_many")]
     pub is: Vec<String>,
-    /// One of these comes directly after it; `__END__`: nothing does.
+    /// The next event has one of these activities. `__END__` matches if there is no next event.
     #[serde(deserialize_with = "one_or_many")]
     pub next: Vec<String>,
-    /// When it was.
+    /// The event is in this time range.
     pub at: Span,
-    /// Its properties, with the values that variables had at that moment.
+    /// Conditions on the event's properties. Variables have the values that they had at that moment.
     #[serde(rename = "where")]
     pub where_: Where,
 }
 
-/// Two activities, or any of several for each.
+/// An earlier and a later activity, each of which may be a list of alternatives.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 pub struct Pair(
     #[serde(deserialize_with = "one_or_many")] pub Vec<String>,
@@ -133,10 +134,10 @@ pub struct Pair(
 pub struct Flow {
     /// The report that shows it.
     pub report: FlowReport,
-    /// The activity from which, or to which, paths are followed there.
+    /// The anchor activity of a `paths_from` or `paths_to` report.
     #[serde(default)]
     pub anchor: Option<String>,
-    /// The number of the step, from where, and to what, as in the report.
+    /// `[step, from, to]`, as listed in the report.
     pub link: (usize, String, String),
 }
 
@@ -150,13 +151,11 @@ pub enum FlowReport {
     PathsTo,
 }
 
-/// From `min` to `max`, both of them included.
+/// An inclusive range with optional bounds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Range {
-    /// The least.
     pub min: Option<f64>,
-    /// The most.
     pub max: Option<f64>,
 }
 
@@ -185,7 +184,7 @@ impl Range {
     }
 }
 
-/// A condition on a case, ready for one log.
+/// A predicate on cases, compiled for one log's activity and value numbers.
 pub(crate) type Condition = Box<dyn Fn(&Case<'_>) -> bool>;
 
 /// Prepares the conditions that a case must meet, for one log.
@@ -227,7 +226,7 @@ pub(crate) fn visible(log: &Log, query: &Query) -> Vec<bool> {
 }
 
 impl Filter {
-    /// The names of activities in it.
+    /// The activity names that this filter and its nested filters mention.
     pub fn names(&self) -> Vec<&String> {
         let lists = [
             &self.has,
@@ -434,7 +433,7 @@ impl Filter {
     }
 }
 
-/// Whether some `to` comes after some `from`, with such a time between the two.
+/// Whether a `to` activity occurs after a `from` activity, with a gap in the range `wait`.
 fn comes_later(
     case: &Case<'_>,
     from: &[bool],
@@ -444,7 +443,7 @@ fn comes_later(
     let mut begins: Vec<i64> = Vec::new();
     for (activity, time) in case.activities.iter().zip(case.times) {
         if to[*activity as usize] {
-            // times only grow: the nearest begin that is far enough away decides
+            // Times are sorted, so only the latest `from` that meets the minimum wait needs checking against the maximum.
             let enough = begins.partition_point(|begin| time - begin >= *wait.start());
             if enough > 0 && time - begins[enough - 1] <= *wait.end() {
                 return true;

@@ -14,12 +14,12 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The number of an activity. Numbers are in the order of the names, so rows are sorted by number.
+/// An activity's index in a log. Indices follow name order, so sorting by index also sorts by name.
 pub type Activity = u32;
 
-/// The name before the first event of a case; no activity can have it.
+/// The reserved activity name that marks the start of a case.
 pub const START: &str = "__START__";
-/// The name after the last.
+/// The reserved activity name that marks the end of a case.
 pub const END: &str = "__END__";
 /// The variable that identifies a signal which moved several executions, so that sums can count its amount once.
 pub const SHARED_SIGNAL: &str = "__SIGNAL__";
@@ -36,24 +36,23 @@ pub enum Ending {
     DroppedOff,
     /// It ended with the outcome `converted`.
     Converted,
-    /// A merge ended it in favour of another of the customer's executions. It is in no rate.
+    /// A customer merge ended the execution in favour of another. It is excluded from conversion and drop-off rates.
     Merged,
 }
 
-/// One event, as a file has it or a signal brings it. Times are microseconds since 1970, in UTC.
+/// An event from a file or a signal. Times are microseconds since the Unix epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Event<'a> {
-    /// Whose path it belongs to: a customer, or what else moves.
+    /// The name of the event's case, such as a customer or order ID.
     pub case: &'a str,
-    /// What happened.
     pub activity: &'a str,
-    /// When it was done.
+    /// When the event completed.
     pub time: i64,
     /// When the event started, if known.
     pub start: Option<i64>,
 }
 
-/// An activity has a name that reports need for the ends of a path.
+/// The error for an activity named [`START`] or [`END`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the activity {0:?} has a reserved name; rename it in the file")]
 pub struct ReservedName(pub String);
@@ -61,9 +60,9 @@ pub struct ReservedName(pub String);
 /// The events of many cases. Clones share them.
 #[derive(Clone)]
 pub struct Log {
-    /// The names of the activities and of the two ends, sorted.
+    /// The sorted activity names, including [`START`] and [`END`].
     names: Vec<Box<str>>,
-    /// Other names of activities.
+    /// Aliases by which queries can also refer to activities.
     others: BTreeMap<Box<str>, Activity>,
     /// The index in `names` of each activity number in `cases`.
     numbers: Vec<Activity>,
@@ -77,13 +76,13 @@ pub struct Log {
 /// Identifies the case that a path belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CaseId<'a> {
-    /// What the name is, such as `email`; empty where that is unknown.
+    /// The kind of identifier in `name`, such as `email`; empty if unknown.
     pub identifier: &'a str,
-    /// What the case is called.
+    /// The identifier's value, or the case's name in a log file.
     pub name: &'a str,
-    /// The same wherever the case comes from; orders cases of one name.
+    /// A stable key that distinguishes and orders cases with the same name.
     pub key: u64,
-    /// The version of the journey in which the case began, where it is of one; else 0.
+    /// The journey version in which the execution started, or 0 if the case is not an execution.
     pub version: u32,
     /// How it ended, if it is an execution.
     pub ending: Ending,
@@ -93,13 +92,12 @@ pub struct CaseId<'a> {
 
 /// One case; it has at least one event.
 pub struct Case<'a> {
-    /// Whose path it is.
     pub whose: CaseId<'a>,
-    /// Which path of the customer it is, from 1, where a definition tells several apart.
+    /// The path's number, from 1, when a definition splits a customer's events into several paths.
     pub path: u32,
-    /// What happened, in order.
+    /// Each event's activity, in order.
     pub activities: &'a [Activity],
-    /// When each was done.
+    /// When each event completed.
     pub times: &'a [i64],
     /// When each event started, or its time if the log doesn't say.
     pub starts: &'a [i64],
@@ -112,7 +110,7 @@ pub struct Case<'a> {
 }
 
 impl Case<'_> {
-    /// The name, with the number of the path behind it from the second one on: `ann (2)`.
+    /// The case's name, followed by the path's number unless it is the first: `ann (2)`.
     pub fn title(&self) -> Cow<'_, str> {
         match self.path {
             1 => self.whose.name.into(),
@@ -125,7 +123,7 @@ impl Case<'_> {
         self.whose.version != 0
     }
 
-    /// Whether a merge ended it.
+    /// Whether the case is an execution that a customer merge ended.
     pub(crate) fn is_merged(&self) -> bool {
         self.whose.ending == Ending::Merged
     }
@@ -145,7 +143,7 @@ impl Case<'_> {
         &self.cells[event * self.columns..][..self.columns]
     }
 
-    /// From the first event to the last.
+    /// The microseconds from the first event to the last.
     pub fn duration(&self) -> i64 {
         match (self.times.first(), self.times.last()) {
             (Some(first), Some(last)) => last - first,
@@ -228,7 +226,7 @@ impl Log {
         self.cases.len()
     }
 
-    /// How many events they have together.
+    /// The total number of events.
     pub fn events(&self) -> u64 {
         self.cases.events() as u64
     }
@@ -238,7 +236,7 @@ impl Log {
         self.cases.last_time
     }
 
-    /// Whether it says when events began.
+    /// Whether the log records the start times of events.
     pub fn has_starts(&self) -> bool {
         self.cases.with_start
     }
@@ -253,7 +251,7 @@ impl Log {
         &self.names[activity as usize]
     }
 
-    /// The number of the activity that has this name, or is also called so.
+    /// Looks up an activity by name or alias.
     pub fn number(&self, name: &str) -> Option<Activity> {
         match self.names.binary_search_by(|other| (**other).cmp(name)) {
             Ok(at) => Some(at as Activity),
@@ -261,7 +259,7 @@ impl Log {
         }
     }
 
-    /// What else activities are called.
+    /// Each alias and the activity that it refers to.
     pub(crate) fn others(&self) -> impl Iterator<Item = (&str, Activity)> {
         self.others.iter().map(|(name, number)| (&**name, *number))
     }
@@ -272,12 +270,12 @@ impl Log {
         variables.find_map(|(known, at)| (known == name).then_some(*at))
     }
 
-    /// The texts of all values, by their numbers; that of 0, which is unknown, is empty.
+    /// The text of every property value, in order of its number. Number 0 means unknown, and is empty.
     pub fn values(&self) -> impl Iterator<Item = &str> {
         std::iter::once("").chain(self.values.texts.iter().map(|text| &**text))
     }
 
-    /// What is known of a case: variables with their values.
+    /// The name and newest value of each property that is set for a case.
     pub fn known<'a>(&'a self, whose: CaseId<'a>) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.variables.iter().filter_map(move |(name, variable)| {
             let at = (*whose.values.get(*variable)? as usize).checked_sub(1)?;

@@ -22,31 +22,31 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Query {
-    /// The log that it was written for; only for people.
+    /// The log file that the query was written for. Informational only.
     pub file: Option<String>,
-    /// The columns of a table.
+    /// The columns that hold each event field, for a log that is a table.
     pub columns: Columns,
-    /// What separates them: one character, or `tab`.
+    /// The column separator: one character, or `tab`.
     pub sep: Option<String>,
-    /// The attribute of an event that is its activity, in XES.
+    /// The XES attribute that holds an event's activity.
     pub activity_key: Option<String>,
     /// The attribute that says when an event began.
     pub start_key: Option<String>,
-    /// Only events of this transition of the life cycle count, in capitals or not.
+    /// Keeps only events with this lifecycle transition, ignoring case.
     pub lifecycle: Option<String>,
-    /// Only activities that begin with one of these count.
+    /// Keeps only activities that start with one of these prefixes.
     #[serde(deserialize_with = "one_or_many")]
     pub act_prefix: Vec<String>,
-    /// Activities are called `ACTIVITY+TRANSITION`.
+    /// Whether to append the lifecycle transition to activity names, as in `ACTIVITY+TRANSITION`.
     pub suffix_lifecycle: bool,
-    /// Activities whose events do not count; `bank.*` is all that begin so.
+    /// Activities to leave out; `bank.*` matches a prefix.
     #[serde(deserialize_with = "one_or_many")]
     pub hide: Vec<String>,
     /// The expression of each variable, such as `signal.data.amount`. A value lasts until a signal changes it.
     pub variables: BTreeMap<String, String>,
-    /// Of the stages of a journey: what happened in them is an activity as well, such as `(action failed)`.
+    /// For a journey's paths, whether events within a stage, such as `(action failed)`, also appear as activities.
     pub details: bool,
-    /// Only cases that fulfil all of these count.
+    /// Keeps only cases that match all of these filters.
     #[serde(deserialize_with = "filters")]
     pub filter: Vec<Filter>,
     /// Selects the events that are counted, a funnel's first step, a cohort's start and attributed conversions. Other
@@ -79,13 +79,13 @@ pub struct Query {
     pub attribution: Option<Attribution>,
     /// The periods of the `volume` report.
     pub volume: Option<Volume>,
-    /// Two groups of them, to be put beside each other.
+    /// The two groups of cases for the `compare` report.
     pub compare: Option<Compare>,
-    /// The last days, and those before them.
+    /// The recent and baseline periods for the `drift` report.
     pub drift: Option<Drift>,
-    /// A table of figures.
+    /// The configuration of the `pivot` report.
     pub pivot: Option<Pivot>,
-    /// The ways that cases should go; without it those that most go.
+    /// The reference model for `conformance`. By default, it is built from the most frequent variants.
     pub model: Option<Model>,
     /// The activities that are a goal.
     #[serde(deserialize_with = "one_or_many")]
@@ -96,9 +96,9 @@ pub struct Query {
     pub anchor_from: Option<String>,
     /// Where `paths_to` ends.
     pub anchor_to: Option<String>,
-    /// Stages, each with the regular expression of its activities; the first that fits counts.
+    /// Each stage's name and a regular expression for its activities. The first match wins.
     pub stages: Option<Vec<(String, String)>>,
-    /// The silence that ends a session, in seconds.
+    /// The period of inactivity that ends a session, in seconds.
     pub session_gap_s: Option<f64>,
     /// How many variants are listed.
     pub variants_top: Option<usize>,
@@ -108,7 +108,7 @@ pub struct Query {
     pub cases_part: Option<(u32, std::num::NonZeroU32)>,
     /// How many steps outside the model `conformance` lists.
     pub deviations_top: Option<usize>,
-    /// No alignment when the lengths of all variants add up to more.
+    /// `conformance` skips alignment if the total length of all variants exceeds this.
     pub align_limit: Option<u64>,
     /// Set by [`crate::Definition::asked`]: the shape of a path ignores consecutive repeats, even in a log that keeps them.
     #[serde(skip)]
@@ -119,11 +119,11 @@ pub struct Query {
     /// Whether `ends` are those of a journey, which count only for executions that have ended.
     #[serde(skip)]
     pub ends_of_journey: bool,
-    /// Of other tools; ignored.
+    /// Accepted for compatibility with other tools, and ignored.
     pub inductive: serde::de::IgnoredAny,
-    /// Of other tools; ignored.
+    /// Accepted for compatibility with other tools, and ignored.
     pub replay: serde::de::IgnoredAny,
-    /// Of other tools; ignored.
+    /// Accepted for compatibility with other tools, and ignored.
     pub pm4py_alignment: serde::de::IgnoredAny,
 }
 
@@ -235,20 +235,18 @@ impl Default for Volume {
     }
 }
 
-/// Which column is what.
+/// The columns that hold each event field, for a log that is a table.
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Columns {
-    /// Whose path it is.
     pub case: Option<String>,
-    /// What happened.
     pub activity: Option<String>,
-    /// When: one column, or two for date and time of day.
+    /// One column, or separate columns for the date and the time of day.
     #[serde(deserialize_with = "one_or_many")]
     pub timestamp: Vec<String>,
-    /// When it began.
+    /// The column of start times.
     pub start: Option<String>,
-    /// The transition of its life cycle.
+    /// The column of lifecycle transitions.
     pub lifecycle: Option<String>,
 }
 
@@ -256,21 +254,21 @@ pub struct Columns {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Compare {
-    /// The cases of the one fulfil all of these.
+    /// The filters that select the first group.
     #[serde(deserialize_with = "filters")]
     pub group: Vec<Filter>,
-    /// Those of the other; none: all that are not in the first.
+    /// The filters that select the second group. If empty, it has every case outside the first.
     #[serde(default, deserialize_with = "filters")]
     pub with: Vec<Filter>,
 }
 
-/// Two times that are compared: the last days of a log, and those before them.
+/// The two periods that the `drift` report compares: the log's most recent days, and a baseline just before them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Drift {
-    /// How many the last ones are.
+    /// The length of the recent period, in days.
     pub days: u32,
-    /// How many they are compared with.
+    /// The length of the baseline period, in days.
     pub before: u32,
 }
 
@@ -283,13 +281,13 @@ impl Default for Drift {
     }
 }
 
-/// What the events of a row, or of a column, have in common.
+/// A dimension by which events are grouped into rows or columns.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "String")]
 pub enum By {
-    /// What happened.
+    /// The event's activity.
     Activity,
-    /// What comes directly after it.
+    /// The next event's activity.
     Next,
     /// The first activity of the case.
     First,
@@ -299,13 +297,13 @@ pub enum By {
     Version,
     /// The value of a property.
     Property(Property),
-    /// When it happened.
+    /// The period in which the event occurred.
     Time(Unit),
-    /// When the case began.
+    /// The period in which the case started.
     Begun(Unit),
 }
 
-/// A part of the calendar.
+/// A calendar unit for grouping by time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Unit {
@@ -393,20 +391,18 @@ pub(crate) fn time_zone<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Tim
     Option::<String>::deserialize(from)?.map(zone).transpose()
 }
 
-/// Which activities may begin a case, follow one another, and end it. Events of others do not count.
+/// A process model: the allowed first activities, transitions and last activities. Events of other activities are ignored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Model {
-    /// Those that may come first.
     pub starts: Vec<String>,
     /// `[from, to]`: the second may come directly after the first.
     pub edges: Vec<(String, String)>,
-    /// Those that may be the last.
     pub ends: Vec<String>,
 }
 
 impl Model {
-    /// That of people who may still be on their way: each activity may be their last so far.
+    /// A model for cases that may still be in progress, and so may end at any activity in `all`.
     pub fn open(starts: Vec<String>, edges: Vec<(String, String)>, all: Vec<String>) -> Model {
         Model {
             starts,
@@ -443,7 +439,7 @@ pub(crate) fn one_or_many<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Stri
 }
 
 fn filters<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Filter>, D::Error> {
-    // tried by hand: serde would say of a wrong key only that nothing fits
+    // Dispatch manually, because an untagged enum's error would not say which key is wrong.
     let value = serde_json::Value::deserialize(from)?;
     let read = match value {
         serde_json::Value::Null => Ok(Vec::new()),

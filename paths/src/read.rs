@@ -28,7 +28,7 @@ pub use event::{Attribute, Case, Event, Kind, Value, key};
 pub use ocel::{ObjectType, ObjectTypeError, Objects, Ocel, is_ocel};
 pub use xes::Xes;
 
-/// Why a text that begins on this line is wrong where an element should begin.
+/// The error for plain text, starting on `line`, where the root XML element was expected.
 fn no_markup(text: &str, line: u64, wrong: &str, expected: &str) -> Error {
     let trimmed = text.trim_start();
     let blank = &text[..text.len() - trimmed.len()];
@@ -43,10 +43,10 @@ fn no_markup(text: &str, line: u64, wrong: &str, expected: &str) -> Error {
 #[cfg(test)]
 mod tests;
 
-/// The most bytes of one element, and of all that is kept of one event.
+/// The maximum size in bytes of one element, and of all attributes of one event.
 const LONGEST: usize = 16 << 20;
 
-/// Why a log cannot be read on.
+/// An error after which the rest of a log cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {message}")]
 pub struct Error {

@@ -52,7 +52,7 @@ use serde_json::{Map, Value};
 use std::borrow::Borrow;
 pub use warnings::{Warning, warnings};
 
-/// The reports, in the order in which people read them.
+/// The names of all reports, in presentation order.
 pub const NAMES: [&str; 36] = [
     "summary",
     "totals",
@@ -92,30 +92,19 @@ pub const NAMES: [&str; 36] = [
     "all",
 ];
 
-/// Why there is no report.
+/// Why a report could not be computed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReportError {
-    /// There is none of this name.
+    /// No report has this name.
     #[error("there is no report {name:?}; the reports are: {}", NAMES.join(", "))]
-    Unknown {
-        /// What was asked for.
-        name: String,
-    },
-    /// The query lacks what it needs.
+    Unknown { name: String },
+    /// The query or the log lacks something that the report requires.
     #[error("the report {name} needs {}", needs(name))]
-    Needs {
-        /// Which report.
-        name: String,
-    },
-    /// The expression of a stage is wrong.
+    Needs { name: String },
+    /// A stage's regular expression is invalid.
     #[error("the stage {stage:?}: {why}")]
-    Stage {
-        /// Whose expression.
-        stage: String,
-        /// Where it is wrong.
-        why: String,
-    },
-    /// A filter lacks what it needs.
+    Stage { stage: String, why: String },
+    /// A filter is incomplete or invalid.
     #[error("filter: {0}")]
     Filter(&'static str),
     /// A value in the query is not valid.
@@ -126,7 +115,7 @@ pub enum ReportError {
 /// Checks that reports with these comma-separated names exist.
 ///
 /// # Errors
-/// Names the first that there is not.
+/// Returns the first unknown name.
 pub fn check(names: &str) -> Result<(), ReportError> {
     match names.split(',').find(|name| !NAMES.contains(name)) {
         None => Ok(()),
@@ -354,7 +343,7 @@ pub(crate) fn matching(log: &Log, patterns: &[String]) -> Vec<bool> {
     matching
 }
 
-/// The same, but every activity matches an empty list.
+/// Like [`matching`], but an empty list matches every activity.
 pub(crate) fn matching_or_all(log: &Log, patterns: &[String]) -> Vec<bool> {
     match patterns {
         [] => vec![true; log.names().len()],

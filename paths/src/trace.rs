@@ -8,15 +8,14 @@ use crate::log::Activity;
 /// One event in its case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// What happened.
     pub activity: Activity,
-    /// When, in microseconds since 1970.
+    /// When the event completed, in microseconds since the Unix epoch.
     pub time: i64,
-    /// When it began; its time in logs that do not say it.
+    /// When the event started; equal to `time` if the log has no start times.
     pub start: i64,
 }
 
-/// The events of one case by their times, those of equal time as they came. Grows in place.
+/// One case's encoded events, ordered by time and then by arrival. Events that arrive in order are appended in place.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Trace {
     bytes: Vec<u8>,
@@ -25,7 +24,7 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// A trace as [`Self::bytes`] gave it.
+    /// Restores a trace from the result of [`Self::bytes`].
     pub fn new(bytes: Vec<u8>) -> Trace {
         let mut trace = Trace::default();
         for step in steps(&bytes) {
@@ -36,7 +35,7 @@ impl Trace {
         trace
     }
 
-    /// The same events make the same bytes, in whatever order they came.
+    /// The encoded events. Arrival order affects the encoding only among events with equal times.
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }
@@ -46,7 +45,7 @@ impl Trace {
         self.events
     }
 
-    /// Adds what comes after all others, whatever its time says.
+    /// Appends an event, raising its time to the previous event's if it is earlier.
     pub fn append(&mut self, activity: Activity, time: i64) {
         let time = if self.events == 0 {
             time
@@ -56,8 +55,8 @@ impl Trace {
         self.insert(activity, time, usize::MAX);
     }
 
-    /// Adds an event, after all that are not later. A trace of `most` events loses an eighth of them first, the oldest; returns
-    /// how many that are.
+    /// Inserts an event in time order, after any with the same time. If the trace already has `most` events, the oldest
+    /// eighth is dropped first. Returns the number dropped.
     pub fn insert(&mut self, activity: Activity, time: i64, most: usize) -> usize {
         let new = Step {
             activity,
@@ -87,7 +86,7 @@ pub fn steps(bytes: &[u8]) -> Steps<'_> {
     steps_with(bytes, false)
 }
 
-/// The events from [`packed`].
+/// Decodes the result of [`packed`], which must have been given the same `with_start`.
 pub fn steps_with(bytes: &[u8], with_start: bool) -> Steps<'_> {
     Steps {
         bytes,
@@ -96,7 +95,7 @@ pub fn steps_with(bytes: &[u8], with_start: bool) -> Steps<'_> {
     }
 }
 
-/// Events in the form of a trace, `with_start` also with the times at which they began.
+/// Encodes events in the trace format, including their start times if `with_start` is set.
 pub fn packed(steps: impl IntoIterator<Item = Step>, with_start: bool) -> Vec<u8> {
     let (mut bytes, mut before) = (Vec::new(), 0);
     for step in steps {
@@ -106,7 +105,7 @@ pub fn packed(steps: impl IntoIterator<Item = Step>, with_start: bool) -> Vec<u8
     bytes
 }
 
-/// As [`Trace::insert`].
+/// Like [`Trace::insert`], for decoded events.
 pub fn place(all: &mut Vec<Step>, new: Step, most: usize) -> usize {
     let dropped = if all.len() < most {
         0
@@ -119,7 +118,7 @@ pub fn place(all: &mut Vec<Step>, new: Step, most: usize) -> usize {
     dropped
 }
 
-/// Adds an event that follows another one at `before`.
+/// Encodes one event. `before` is the previous event's time.
 pub(crate) fn write(bytes: &mut Vec<u8>, step: Step, before: i64, with_start: bool) {
     number(bytes, u64::from(step.activity));
     number(bytes, folded(step.time.wrapping_sub(before)));
@@ -143,7 +142,7 @@ impl Iterator for Steps<'_> {
         if self.bytes.is_empty() {
             return None;
         }
-        // numbers of activities are written from 32 bits
+        // The cast is lossless, because the number was encoded from a `u32`.
         let activity = take(&mut self.bytes) as Activity;
         let time = self.before.wrapping_add(unfolded(take(&mut self.bytes)));
         self.before = time;
@@ -160,7 +159,7 @@ impl Iterator for Steps<'_> {
     }
 }
 
-/// Seven bits a byte, the lowest first.
+/// Appends a LEB128 varint.
 fn number(bytes: &mut Vec<u8>, mut value: u64) {
     while value >= 0x80 {
         bytes.push(value as u8 | 0x80);
@@ -184,7 +183,7 @@ fn take(bytes: &mut &[u8]) -> u64 {
     value
 }
 
-/// Small negative numbers as small numbers.
+/// Zigzag encoding, which keeps the varints of small negative numbers short.
 fn folded(value: i64) -> u64 {
     ((value << 1) ^ (value >> 63)) as u64
 }
@@ -197,7 +196,7 @@ fn unfolded(value: u64) -> i64 {
 mod tests {
     use super::*;
 
-    /// A trace into which these events came, and what it lost.
+    /// Builds a trace from these events, and returns it with the number of events dropped.
     fn trace(events: &[(Activity, i64)], most: usize) -> (Trace, usize) {
         let mut trace = Trace::default();
         let lost = events.iter().map(|(a, time)| trace.insert(*a, *time, most));

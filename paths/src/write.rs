@@ -35,22 +35,21 @@ pub use outline::Outline;
 use crate::read::Event;
 use std::io::{self, Write};
 
-/// What a log is written as.
+/// The output format of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
-    /// A table with a header line, its columns separated by commas. The names of columns with attributes of the case begin
-    /// with `case:`.
+    /// Comma-separated values with a header. Columns of case attributes have the prefix `case:`.
     Csv,
-    /// XES. Events of a case that follow one another are in one trace: give the events case by case.
+    /// XES. Only consecutive events of a case share a trace, so write the events case by case.
     Xes,
-    /// OCEL 2.0 in JSON. The cases are its objects. Events that follow one another and have one id are one event.
+    /// OCEL 2.0 in JSON, with the cases as objects. Consecutive events with the same ID and attributes are merged.
     OcelJson,
-    /// The same in XML.
+    /// Like [`Format::OcelJson`], in XML.
     OcelXml,
 }
 
-/// Writes events one by one. Values are written as the format wants them: times in UTC, and as text what is not what its kind
-/// says.
+/// Writes events one at a time. Times with an offset are converted to UTC, and a value that is invalid for its data type is
+/// written as text.
 pub struct Writer<W: Write>(Form<W>);
 
 enum Form<W: Write> {

@@ -1,4 +1,4 @@
-//! Reports on logs of chance, against the plainest way to compute the same.
+//! Checks reports on random logs against naive reference implementations.
 
 #[path = "reports/analytics.rs"]
 mod analytics;
@@ -33,7 +33,7 @@ const NAMES: [&str; 5] = ["ask", "buy", "call", "drop", "é"];
 type Row = (usize, usize, i64);
 
 fn rows() -> impl Strategy<Value = Vec<Row>> {
-    // few times, so that many are equal
+    // A small range of times produces many ties.
     vec((0..4_usize, 0..NAMES.len(), 0..12_i64), 1..60)
 }
 
@@ -51,7 +51,7 @@ fn log(rows: &[Row]) -> Log {
     log.build()
 }
 
-/// Each case in order: by time, of equals as they came.
+/// Each case's events, sorted by time and then by arrival.
 fn cases(rows: &[Row]) -> Vec<Vec<(usize, i64)>> {
     let mut cases: BTreeMap<usize, Vec<(usize, i64)>> = BTreeMap::new();
     for (case, activity, time) in rows {
@@ -80,7 +80,8 @@ fn funnel(steps: &[Vec<usize>], window_s: f64) -> Query {
     }
 }
 
-/// All ways to match the first steps, one after the other, and of the deepest the one whose places come first.
+/// Tries every way of matching the funnel's steps, and returns the event positions of the earliest among the deepest
+/// matches.
 fn best(
     case: &[(usize, i64)],
     steps: &[Vec<usize>],
@@ -218,7 +219,7 @@ proptest! {
         }
     }
 
-    /// By walking through all pairs of events done and place in the model, the cheapest first.
+    /// The reference is a shortest-path search over pairs of events consumed and model state.
     #[test]
     fn alignments_cost_as_little_as_can_be(rows in rows()) {
         let found = make("conformance", &rows, &Query::default());
@@ -269,7 +270,7 @@ proptest! {
 
 #[test]
 fn sessions_end_after_a_silence_and_stages_take_the_first_rule_that_fits() {
-    // ask 0, ask 1, buy 2, silence, call 9
+    // The first case asks at 0 s and 1 s, buys at 2 s, and calls at 9 s, after the session has ended.
     let rows = [(0, 0, 0), (0, 0, 1), (0, 1, 2), (0, 2, 9), (1, 4, 3)];
     let rule = |stage: &str, expression: &str| (stage.to_owned(), expression.to_owned());
     let query = Query {
@@ -299,7 +300,7 @@ fn sessions_end_after_a_silence_and_stages_take_the_first_rule_that_fits() {
     assert!(wrong.to_string().contains("unclosed group"), "{wrong}");
 }
 
-/// Two groups, counted the plainest way: who has an activity, and what comes after it.
+/// A naive reference for `compare`: counts each group's activities and directly-follows pairs.
 fn compared(groups: [&[Vec<(usize, i64)>]; 2]) -> (Value, Value) {
     let mut activities: BTreeMap<&str, [u64; 2]> = BTreeMap::new();
     let mut follows: BTreeMap<(&str, &str), [[u64; 2]; 2]> = BTreeMap::new();
@@ -356,7 +357,7 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
     for case in 0..200_usize {
         let first = case % 2 == 0;
         rows.push((case, 0, 0));
-        // the one group calls twice as often, and waits five times as long to buy; the other drops out
+        // The first group calls twice as often as the second, and then waits five times as long to buy.
         if case % 10 < if first { 8 } else { 4 } {
             rows.push((case, 2, 10 + case as i64 % 7));
             rows.push((case, 1, if first { 600 } else { 130 } + case as i64 % 7));
@@ -413,7 +414,7 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
         named(&found["follows"], "wait_differs", &["from", "to"]),
         ["call buy"]
     );
-    // half of each group beside the other half
+    // This filter matches every case, so the second group is empty and nothing differs.
     let asked = json!({ "compare": { "group": { "duration_s": { "min": 0 } } } });
     let query: Query = serde_json::from_value(asked).expect("a query");
     let found = report::make("compare", &log, &query).expect("a report");
@@ -513,15 +514,15 @@ fn versions_of_a_journey_are_distinguished() {
     }
 }
 
-/// Customers of 60 days: each asks, and is called or written to after some hours. In the last days it is as `late` says: out of ten,
-/// so many are called, after so many hours.
+/// A 60-day log in which each customer asks, and is called or written to some hours later. For the last week, `late` gives
+/// how many in ten are called, and the delay in hours.
 fn of_sixty_days(late: (u64, i64)) -> Log {
     const HOUR: i64 = 3_600_000_000;
     let mut log = LogBuilder::default();
     for number in 0..3_000_u64 {
         let time = 1_760_000_000_000_000 + (number as i64 * 60 * 24 * HOUR) / 3_000;
         let (called, hours) = if number < 2_650 { (6, 5) } else { late };
-        // neighbours differ, and each ten are alike
+        // Vary consecutive customers, while keeping the proportion exact in every ten.
         let (turn, jitter) = (number * 7 % 10, (number * 13 % 60) as i64 * HOUR / 60);
         let second = if turn < called {
             "called"

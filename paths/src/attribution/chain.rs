@@ -3,11 +3,11 @@
 
 use super::Path;
 
-/// What follows from it.
+/// The results of solving the Markov chain.
 pub(super) struct Chain {
-    /// How likely a path ends with a conversion.
+    /// The probability that a path ends in a conversion.
     pub conversion: f64,
-    /// For each channel the part of that which is lost when it leads to none.
+    /// Each channel's removal effect: the fraction of conversions lost if paths that reach the channel never convert.
     pub effects: Vec<f64>,
 }
 
@@ -38,14 +38,15 @@ impl Chain {
             }
         }
         let visits = visits(&steps);
-        // how likely a conversion is from each place
+        // The probability of eventually converting from a given state.
         let from = |place: usize| -> f64 {
             let pairs = visits[place].iter().zip(&converts);
             pairs.map(|(visits, converts)| visits * converts).sum()
         };
         let conversion = from(channels);
         let effects = (0..channels).map(|channel| {
-            // a path gets there or not; from where it first does, it goes on as from anywhere there
+            // Removing a channel loses P(reaching it) * P(converting from it). The first factor is its expected visits from
+            // the start, divided by its expected visits from itself.
             let gets_there = visits[channels][channel] / visits[channel][channel];
             match conversion > 0.0 {
                 true => gets_there * from(channel) / conversion,
@@ -60,8 +61,8 @@ impl Chain {
     }
 }
 
-/// How often a path from each place comes to each other on average: the inverse of what does not go on, by Gauss and Jordan. The
-/// rows are weakly dominated by their diagonals, so it stays above 0 and no rows need to be exchanged.
+/// Computes the fundamental matrix `(I - steps)^-1` by Gauss-Jordan elimination. It gives the expected number of visits to
+/// each state from each state. The rows are weakly diagonally dominant, so pivots stay positive and no rows need swapping.
 fn visits(steps: &[Vec<f64>]) -> Vec<Vec<f64>> {
     let size = steps.len();
     let mut rows: Vec<Vec<f64>> = steps

@@ -1,4 +1,4 @@
-//! Against figures worked out by hand, and the chain against walks that leave a channel out.
+//! Checks attribution against worked examples, and removal effects against a step-by-step simulation of the chain.
 
 use super::*;
 use serde_json::json;
@@ -36,17 +36,17 @@ fn rules_share_conversions_as_their_names_say() {
 
 #[test]
 fn the_chain_loses_what_went_through_a_channel() {
-    // begin: a (2 of 3), b (1 of 3); a: b (1 of 2), none (1 of 2); b: conversion always
+    // Paths start at a (2/3) or b (1/3). From a, half continue to b and half are lost. From b, all convert.
     let report = touches(&[("a > b", 1, 0), ("a", 0, 1), ("b", 1, 0)]).report();
     assert_eq!(report["markov"]["p_conversion"], 0.666667);
-    // without a only 1 of 3 converts, without b none
+    // Without a, only one path in three converts. Without b, none does.
     let effects = json!({ "a": 0.5, "b": 1.0 });
     assert_eq!(report["markov"]["removal_effect"], effects);
     let parts = json!({ "a": 0.666667, "b": 1.333333 });
     assert_eq!(report["models"]["markov_order1"], parts);
 }
 
-/// How likely a conversion is when a channel leads to none, by following the chain step by step.
+/// The conversion probability with one channel removed, computed by following the chain step by step.
 fn walked(paths: &[(&str, u32, u32)], without: Option<&str>) -> f64 {
     let mut from: HashMap<&str, Vec<(&str, f64)>> = HashMap::new();
     for (path, conversions, nulls) in paths {

@@ -4,11 +4,11 @@ use super::{Definition, Repeats, Source, Stage};
 use std::fmt::Write as _;
 
 impl Definition {
-    /// A definition with the stages and touchpoints of all of these, in this order. Goal, title and what becomes of repetitions are
-    /// those of the first that says them; silence ends a path after the longest time of all.
+    /// Combines the stages and touchpoints of all definitions, in order. The goal and title come from the first that has
+    /// one, `repeats` comes from the first definition, and the longest inactivity timeout applies.
     ///
     /// # Errors
-    /// Two stages, or two variables, have one name and mean different things.
+    /// `all` is empty, or a stage or variable has conflicting definitions.
     pub fn merged(name: &str, all: &[Definition]) -> Result<Definition, String> {
         let Some((first, others)) = all.split_first() else {
             return Err("there is nothing to merge".to_owned());
@@ -44,7 +44,7 @@ impl Definition {
             }
             add(&mut merged.touchpoints, &other.touchpoints);
             add(&mut merged.ends.at, &other.ends.at);
-            // `None` is never: the longest
+            // `None` means no timeout, so it wins over any duration.
             merged.ends.after = merged
                 .ends
                 .after
@@ -58,7 +58,7 @@ impl Definition {
         Ok(merged)
     }
 
-    /// A text that [`Self::read`] reads as this definition.
+    /// Serialises the definition as YAML that [`Self::read`] accepts.
     pub fn text(&self) -> String {
         let mut text = format!("paths: {}\n", self.paths);
         let mut line = |line: String| {
@@ -120,7 +120,7 @@ impl Definition {
     }
 }
 
-/// Any signal of some types leads to it, and there is nothing else to it.
+/// Whether a stage is a plain `on` list without a condition, which can be merged with another such list.
 fn is_any_of(stage: &Stage) -> bool {
     !stage.on.is_empty() && stage.where_.is_none()
 }
@@ -133,7 +133,7 @@ fn add(to: &mut Vec<String>, new: &[String]) {
     }
 }
 
-/// A string of JSON is one of YAML, whatever is in it.
+/// Quotes text for YAML, which accepts JSON's string syntax.
 fn quoted(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }

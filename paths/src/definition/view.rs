@@ -10,7 +10,7 @@ impl Definition {
     /// ([`LogBuilder::titles`]).
     pub fn view(&self, log: &Log) -> Log {
         let mut paths = LogBuilder::like(log);
-        // two stages never have one name, and none a reserved one
+        // Validation guarantees that stage names are unique and not reserved.
         let stages: Vec<Option<Activity>> = self
             .stages
             .iter()
@@ -151,21 +151,22 @@ impl Definition {
     }
 }
 
-/// What signals of one name are for a definition.
+/// How a definition treats the signals that have one activity name.
 #[derive(Default)]
 struct Meaning {
-    /// They lead to this stage by themselves.
+    /// The first stage whose `on` matches the signal.
     stage: Option<usize>,
-    /// They are these parts of the patterns of stages.
+    /// Each stage whose `all` or `sequence` matches the signal, with the matching positions in that list.
     parts: Vec<(usize, Vec<usize>)>,
-    /// Else they count under their own name.
+    /// The activity to record if the signal is a touchpoint and reaches no stage.
     touchpoint: Option<Activity>,
 }
 
-/// How far a customer has come with `all` or `sequence`.
+/// A customer's progress through a stage's `all` or `sequence`.
 struct Pattern<'a> {
     of: &'a Stage,
-    /// For `all`: when each part came last. For `sequence`: when the latest series that has come so far began.
+    /// One entry per listed type. For `all`, the time at which the type last occurred. For `sequence`, the start time of the
+    /// latest partial match that reached this position.
     times: Vec<Option<i64>>,
 }
 
@@ -182,10 +183,10 @@ impl Pattern<'_> {
         }
     }
 
-    /// A signal came that is these parts of it; whether it is complete now, and begins again.
+    /// Records a signal that matches the positions in `parts`. If that completes the pattern, resets it and returns `true`.
     fn came(&mut self, parts: &[usize], time: i64) -> bool {
         let ordered = !self.of.sequence.is_empty();
-        // the last place first: one signal is not two steps of a series
+        // Go backwards, so that one signal cannot advance a sequence by two steps.
         for part in parts.iter().rev() {
             self.times[*part] = match part.checked_sub(1).filter(|_| ordered) {
                 Some(before) => self.times[before].or(self.times[*part]),

@@ -20,7 +20,8 @@ use std::cell::RefCell;
 /// The most axes in one condition. Reports have two.
 const MAX_AXES: usize = 4;
 
-/// Finds the positions of a case's events that a number counts, each with the millionths that it added.
+/// Finds the events of a case that contribute to a number in a report. Returns each event's position, and any amount that it
+/// added, in millionths.
 pub(crate) type Shares = Box<dyn Fn(&Case<'_>) -> Vec<(usize, Option<i128>)>>;
 
 /// A row or column of a report.
@@ -51,7 +52,7 @@ pub enum Selector {
 pub struct Cell {
     /// The cell's row and column. Totals omit one or both.
     pub at: Vec<(By, Selector)>,
-    /// Which of the cell's numbers.
+    /// The metric whose cases to select.
     pub metric: Metric,
     /// The pivot table's `activities`, if it has any.
     #[serde(deserialize_with = "one_or_many")]
@@ -160,7 +161,7 @@ pub struct CohortCell {
 pub(super) const NEEDS_GOALS: ReportError =
     ReportError::Filter("selecting conversions needs `goals`");
 
-/// The axes of these rows and columns, each with the test for its codes.
+/// Builds the [`Axis`] for each row or column in `at`, with a matcher for the selected key.
 fn axes(
     scope: Scope<'_>,
     at: &[(By, Selector)],
@@ -190,7 +191,8 @@ impl Filter {
             || self.cohort.as_ref().is_some_and(CohortCell::uses_goals)
     }
 
-    /// Whether it selects the cases behind a figure, and so applies the query's `where` as that figure's report does.
+    /// Whether this filter drills down into a number in a report. Such a filter applies the query's `where` itself, in the
+    /// same way as that report.
     pub(crate) fn applies_where(&self) -> bool {
         self.cell.is_some()
             || self.funnel.is_some()

@@ -20,10 +20,10 @@ pub struct Credited {
     pub by: Option<Property>,
     /// The attribution model. Except for the first and last touch, any touch earns credit.
     pub model: Option<String>,
-    /// As in the report.
+    /// The attribution report's `channels`.
     #[serde(deserialize_with = "one_or_many")]
     pub channels: Vec<String>,
-    /// As in the report.
+    /// The attribution report's `window_s`.
     pub window_s: Option<f64>,
     /// Gives the channel this share of every conversion that has a touch, as the Markov model does with their value.
     pub share: Option<f64>,

@@ -10,7 +10,7 @@ use crate::report::values::Test;
 use std::collections::BTreeMap;
 
 impl Filter {
-    /// The properties that it names, without those of nested conditions.
+    /// The properties that this filter mentions, excluding nested filters.
     pub(crate) fn properties(&self) -> impl Iterator<Item = Property> {
         let cell = self.cell.iter().flat_map(|cell| &cell.at);
         let axes = cell.chain(self.funnel.iter().flat_map(|depth| &depth.at));
@@ -58,7 +58,7 @@ impl Filter {
         Ok(tests)
     }
 
-    /// The conditions that can be put to a single event: `vars`, `where`, and any `any` or `not` that has no others.
+    /// The conditions that can be evaluated on a single event: `vars`, `where`, and an `any` or `not` made up only of those.
     pub(crate) fn event_tests(&self, log: &Log) -> Result<Vec<Test>, ReportError> {
         let all = |filter: &Filter| filter.event_tests(log).map(Test::All);
         let mut tests = self.own_tests(log, Counts::Events)?;
@@ -77,7 +77,7 @@ impl Filter {
         Ok(tests)
     }
 
-    /// The conditions that [`Self::event_tests`] leaves.
+    /// A copy of this filter without the conditions that [`Self::event_tests`] covers.
     pub(crate) fn without_event_tests(&self) -> Filter {
         let mut rest = Filter {
             vars: BTreeMap::new(),

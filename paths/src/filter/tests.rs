@@ -3,7 +3,7 @@ use crate::query::Query;
 use crate::report;
 use serde_json::{Value, json};
 
-/// Cases that are alike, with repetitions and equal times, from a seed.
+/// A seeded random log of similar cases, with repeated activities and equal times.
 fn log(seed: u64) -> Log {
     let mut state = seed;
     let mut next = |below: u64| {
@@ -173,7 +173,7 @@ fn conditions_are_combined() {
     );
     assert_eq!(count(json!({ "not": paid })), all - count(paid));
     assert_eq!(count(json!({})), all);
-    // each wait between the two is long, short or in between
+    // `wait_s` restricts the time between the two activities.
     let later = |min: i64, max: i64| {
         count(json!({ "later": ["asked", "paid"], "wait_s": { "min": min, "max": max } }))
     };
@@ -272,7 +272,7 @@ fn what_is_wrong_is_named() {
     let many = json!({ "filter": vec![json!({}); 1_001] });
     let query: Query = serde_json::from_value(many).expect("a query");
     assert!(report::make("cases", &log, &query).is_err());
-    // nested too deeply to be meant
+    // Excessive nesting is rejected.
     let mut filter = json!({});
     for _ in 0..20 {
         filter = json!({ "not": filter });

@@ -34,9 +34,9 @@ struct Arriving {
 /// A value of a case whose events arrive in any order.
 struct Arrived {
     time: i64,
-    /// How many events had arrived by then.
+    /// How many of the case's events had been added when this value was recorded.
     events: u32,
-    /// Whether the last of those events carries it.
+    /// Whether the value belongs to the most recently added event, rather than to an omitted one.
     is_own: bool,
     column: u32,
     value: u32,
@@ -167,7 +167,7 @@ impl LogBuilder {
         self.cases.push(whose, path, steps, &rows.cells, None);
     }
 
-    /// Adds a path with the values in `whose`. Its customer was last seen at a time that may be after its last event.
+    /// Adds a path with the values in `whose`. `last_seen` may be later than its last event if repeats were merged.
     pub(crate) fn add_path(
         &mut self,
         whose: CaseId<'_>,
@@ -254,7 +254,8 @@ impl Log {
         self.select(|_| true, |case, at| kept[case.activities[at] as usize])
     }
 
-    /// Returns a copy without the matching events and the values that they set. An execution that has one is left out whole.
+    /// Returns a copy without the matching events and the values that they set. An execution with a matching event is
+    /// dropped entirely.
     pub(crate) fn without(&self, matches: impl Fn(&Case<'_>, usize) -> bool) -> Log {
         let mut kept = LogBuilder {
             activities: self.activities.clone(),
@@ -298,7 +299,8 @@ impl Log {
         event: impl Fn(&Case<'_>, usize) -> bool,
     ) -> Log {
         let mut cases = Cases::like(&self.cases);
-        // Pages that are never written cost nothing, whereas growing would copy the columns repeatedly.
+        // Reserve room for every case. Untouched memory pages cost nothing, whereas growing would copy the columns
+        // repeatedly.
         cases.reserve(&[&self.cases]);
         let mut rows = CaseRows::default();
         self.each_row(|one, row| {

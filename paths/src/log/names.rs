@@ -20,7 +20,7 @@ impl Activities {
         if name == START || name == END {
             return Err(ReservedName(name.to_owned()));
         }
-        // Memory runs out long before the numbers do.
+        // The cast cannot overflow: memory would run out long before 2^32 activities.
         let number = self.numbers.len() as Activity;
         self.numbers.insert(name.into(), number);
         Ok(number)

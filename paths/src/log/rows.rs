@@ -47,7 +47,7 @@ pub struct CaseRows {
     pub(super) cells: Vec<EventValue>,
     /// The row that the next step gets.
     pub(super) now: Vec<EventValue>,
-    /// The newer values that the current signal hides because it is late.
+    /// Newer values that a late signal has temporarily overridden, by column. [`Self::end_signal`] restores them.
     hidden: Vec<(usize, EventValue)>,
 }
 
@@ -98,7 +98,8 @@ impl CaseRows {
         self.now[column] = EventValue::default();
     }
 
-    /// Continues with the values of an event in another log, whether or not it will be added.
+    /// Takes the current values from an event in another log. Call it for skipped events too, so that a value that they set
+    /// still counts as new at the next event added.
     pub(crate) fn follow(&mut self, cells: &[EventValue]) {
         for (now, cell) in self.now.iter_mut().zip(cells) {
             now.0 = cell.0 | now.0 & NEW;

@@ -89,7 +89,8 @@ pub(super) fn alternatives<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Whe
         .collect()
 }
 
-/// The nearest float, and a whole number's distance from it. Long IDs differ only in the latter.
+/// A number as its nearest `f64` and, for an integer, the rounding error. The error distinguishes long IDs that round to the
+/// same float.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd)]
 struct Number(f64, i128);
 
@@ -112,7 +113,7 @@ pub(crate) struct Wanted {
     flags: Vec<bool>,
     /// In ascending order.
     numbers: Vec<Number>,
-    /// A value must pass all operators of one of these.
+    /// Alternative groups of operators. A value is accepted if it passes every operator in any one group.
     operators: Vec<Vec<Operator>>,
 }
 

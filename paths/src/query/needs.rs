@@ -121,7 +121,8 @@ impl Query {
         self.counting(&pivot.activities, pivot.after.as_ref(), &axes)
     }
 
-    /// The cell of a total lacks some of its table's axes, so those of the query's `pivot` count too.
+    /// How a `cell` filter counts. A filter on a total omits one or both axes, so the axes of the query's `pivot` are added
+    /// to make it count the same way as the table.
     pub(crate) fn cell_counting<'a>(&'a self, cell: &'a Cell) -> Counting<'a> {
         let own = cell.at.iter().map(|(by, _)| by);
         let axes: Vec<&By> = own.chain(self.pivot_axes()).collect();
@@ -162,7 +163,7 @@ impl Query {
         let mut cells = self.filters().filter_map(|filter| filter.cohort.as_ref());
         let of = match report {
             "cohorts" | "retention" => Some(own.unwrap_or_default()),
-            // A funnel's windows need the paths.
+            // With a funnel, keep separate paths instead, because its time windows apply per path.
             "incomplete" if self.funnel.is_none() => Some(own.unwrap_or_default()),
             _ => cells.next().map(|cell| cell.of),
         };
@@ -190,8 +191,8 @@ impl Query {
         self.merges_repeats && self.needs_each_event(counting)
     }
 
-    /// Whether a report covers the repeats that a definition merges. The cases behind a figure are covered as in that
-    /// figure's report.
+    /// Whether a report counts the consecutive repeats that a definition would merge. A filter that drills down into another
+    /// report's number follows that report's rule.
     pub(crate) fn counts_repeats(&self, report: &str) -> bool {
         // Only waits, durations and next activities depend on the shape of a path.
         let is_shapeless = self.pivot.iter().any(|pivot| pivot.timings == Some(false))

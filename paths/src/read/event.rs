@@ -2,42 +2,36 @@
 
 use std::sync::Arc;
 
-/// Names of attributes that have a meaning of their own, as the extensions of XES name them.
+/// The standard attribute names that the XES extensions define.
 pub mod key {
-    /// What happened.
+    /// The event's activity.
     pub const ACTIVITY: &str = "concept:name";
     /// The time of the event.
     pub const TIME: &str = "time:timestamp";
     /// The id of the event.
     pub const ID: &str = "identity:id";
-    /// What is before the names of a case's attributes, beside those of its events.
+    /// The prefix that distinguishes a case's attributes from an event's.
     pub const OF_CASE: &str = "case:";
     /// The name of the case.
     pub const CASE: &str = "case:concept:name";
 }
 
-/// What the text of an attribute is.
+/// The data type of an attribute.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Kind {
-    /// Text.
     #[default]
     Text,
     /// A time: RFC 3339, or a local one without an offset.
     Time,
-    /// A whole number.
     Int,
-    /// A number.
     Float,
-    /// True or false.
     Bool,
 }
 
 /// The value of an attribute, as the file writes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Value {
-    /// What its text is.
     pub kind: Kind,
-    /// The text.
     pub text: String,
 }
 
@@ -45,7 +39,7 @@ impl Value {
     /// The value as JSON, or `None` for empty text and NaN. Times and whole numbers larger than 64 bits become strings.
     ///
     /// # Errors
-    /// When the text is not what it should be, with what is wrong.
+    /// The text is not valid for its [`Kind`].
     pub fn json(&self) -> Result<Option<String>, &'static str> {
         let text = self.text.trim();
         if text.is_empty() {
@@ -62,7 +56,7 @@ impl Value {
             },
             Kind::Float => match text.parse::<f64>() {
                 Ok(number) if number.is_nan() => return Ok(None),
-                // what the standard calls INF has no form in JSON
+                // JSON has no number for XES's `INF`, so keep it as a string.
                 Ok(number) if number.is_infinite() => quoted(text),
                 Ok(number) => serde_json::Value::from(number).to_string(),
                 Err(_) => return Err("is not a number"),
@@ -86,14 +80,11 @@ fn is_whole(text: &str) -> bool {
 /// An attribute of an event or of a case.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attribute {
-    /// Its name.
     pub key: String,
-    /// Its value.
     pub value: Value,
 }
 
 impl Attribute {
-    /// One with this value.
     pub fn new(key: impl Into<String>, kind: Kind, text: impl Into<String>) -> Attribute {
         Attribute {
             key: key.into(),
@@ -105,17 +96,17 @@ impl Attribute {
     }
 }
 
-/// What its events have in common: a trace of XES, an object of OCEL.
+/// The case that events belong to: a trace in XES, or an object in OCEL.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Case {
-    /// Its name. Cases whose names have one text are one case.
+    /// Identifies the case. Only the text matters, not its data type.
     pub name: Value,
     /// Its attributes, without the name.
     pub attributes: Vec<Attribute>,
 }
 
 impl Case {
-    /// One of this name, without attributes.
+    /// Creates a case without attributes.
     pub fn new(name: impl Into<String>) -> Case {
         Case {
             name: Value {
@@ -130,16 +121,16 @@ impl Case {
 /// An event of a log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Event {
-    /// The line of the file on which it begins, from 1; 0 where it comes from elsewhere.
+    /// The 1-based line on which the event starts, or 0 if it was not read from a file.
     pub line: u64,
-    /// `None` where the file names none.
+    /// `None` if the event belongs to no case.
     pub case: Option<Arc<Case>>,
-    /// Its own attributes, what happened and when among them: see [`key`].
+    /// The event's attributes, including its activity and time under the names in [`key`].
     pub attributes: Vec<Attribute>,
 }
 
 impl Event {
-    /// What happened in this case, and when, in RFC 3339.
+    /// Creates an event with an activity and an RFC 3339 time.
     pub fn new(case: Arc<Case>, activity: impl Into<String>, time: impl Into<String>) -> Event {
         Event {
             line: 0,
@@ -158,7 +149,7 @@ impl Event {
         self
     }
 
-    /// The value of the attribute of this name; names of the case's have [`key::OF_CASE`] before them.
+    /// Looks up an attribute. Prefix the name with [`key::OF_CASE`] for an attribute of the case.
     pub fn get(&self, name: &str) -> Option<&Value> {
         let find =
             |attributes: &'_ [Attribute], name: &str| attributes.iter().position(|a| a.key == name);

@@ -10,7 +10,7 @@ pub(super) struct Kept {
 }
 
 impl Kept {
-    /// `line`: where what has the attributes begins.
+    /// Adds an attribute, or reports an error on `line` if the total size exceeds [`LONGEST`].
     pub fn push(&mut self, attribute: Attribute, line: u64) -> Result<(), Error> {
         let texts = attribute.key.len() + attribute.value.text.len();
         self.bytes += texts + size_of::<Attribute>();

@@ -8,7 +8,7 @@ use quick_xml::events::{BytesRef, Event as Xml};
 use std::borrow::Cow;
 use std::io::{self, BufRead, Read};
 
-/// Elements in elements.
+/// The maximum nesting depth of elements.
 const DEEPEST: usize = 256;
 
 pub(super) struct Markup<R> {
@@ -19,22 +19,22 @@ pub(super) struct Markup<R> {
     last: Last,
 }
 
-/// What was read last.
+/// The kind of the previous piece, which decides whether the whitespace after it is significant.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Last {
-    /// The begin of an element: blanks are a text if nothing else is in it.
+    /// A start tag. Whitespace is kept if it is the element's only content.
     Open,
-    /// A part of a text: blanks may be the next.
+    /// Text, which any following whitespace continues.
     Text,
     Other,
 }
 
 pub(super) enum Piece<'a> {
-    /// An element begins.
+    /// A start tag.
     Open(Tag<'a>),
-    /// One that has nothing in it begins and ends.
+    /// A self-closing tag.
     Empty(Tag<'a>),
-    /// The element that began last and is open ends.
+    /// An end tag.
     Close,
     Text(Cow<'a, str>),
     /// A comment, a declaration and the like.
@@ -68,7 +68,7 @@ impl<R: BufRead> Markup<R> {
         self.reader.get_ref().line
     }
 
-    /// The next piece. Blanks between two elements are none.
+    /// Reads the next piece, skipping whitespace between elements.
     pub fn next(&mut self) -> Result<Piece<'_>, Error> {
         let lines = self.reader.get_mut();
         lines.left = LONGEST;
@@ -77,7 +77,8 @@ impl<R: BufRead> Markup<R> {
         }
         let line = lines.line;
         self.buffer.clear();
-        // nothing of a text is left to the parser, and the first piece is not left to us
+        // The fast path bypasses the parser, so it is safe only inside the root element, and not while the parser is reading
+        // text.
         if self.last != Last::Text
             && self.depth > 0
             && let Some(simple) = self.simple()
@@ -118,7 +119,7 @@ impl<R: BufRead> Markup<R> {
         })
     }
 
-    /// Takes the next element into the buffer, if it is a simple one.
+    /// Consumes the next element into `buffer` if it qualifies for the [`Simple`] fast path.
     fn simple(&mut self) -> Option<Simple> {
         let lines = self.reader.get_mut();
         let bytes = lines.fill_buf().ok()?;
@@ -130,7 +131,7 @@ impl<R: BufRead> Markup<R> {
         Some(simple)
     }
 
-    /// Passes over what is left of the elements that are deeper than this.
+    /// Skips ahead until only `depth` elements are open.
     pub fn leave(&mut self, depth: usize) -> Result<(), Error> {
         while self.depth > depth {
             self.next()?;
@@ -156,7 +157,7 @@ fn described(error: &XmlError) -> String {
     match error {
         XmlError::Io(e) => format!("cannot continue reading: {e}"),
         XmlError::Syntax(SyntaxError::InvalidBangMarkup) => "unknown markup after <!".to_owned(),
-        // the others are parts whose end was not found
+        // All other syntax errors mean that the input ended inside some markup.
         XmlError::Syntax(_) => INCOMPLETE.to_owned(),
         XmlError::IllFormed(IllFormedError::MismatchedEndTag { expected, found }) => {
             format!("</{found}> closes an element that is not open, expected </{expected}>")
@@ -172,20 +173,20 @@ fn described(error: &XmlError) -> String {
     }
 }
 
-/// Counts the lines, and ends what is too long for one piece.
+/// A reader that counts lines, and fails if a single piece exceeds [`LONGEST`].
 struct Lines<R> {
     reader: R,
-    /// That of the next byte, from 1.
+    /// The 1-based line of the next byte.
     line: u64,
     /// How many bytes the piece may still have.
     left: usize,
 }
 
 impl<R: BufRead> Lines<R> {
-    /// Passes over the blanks before the next element, if nothing else is there. `open`: an element has just begun, and keeps
-    /// them if they are all that it has.
+    /// Skips whitespace that is directly followed by a tag. If `open` says that a start tag came last, whitespace before an
+    /// end tag is kept, because it is the element's text.
     fn pass_blanks(&mut self, open: bool) {
-        // an error comes again when the piece is read
+        // Leave I/O errors for the parser's next read to report.
         let Ok(bytes) = self.reader.fill_buf() else {
             return;
         };
@@ -214,7 +215,7 @@ impl<R: BufRead> BufRead for Lines<R> {
     }
 
     fn consume(&mut self, count: usize) {
-        // what was filled is still there
+        // The bytes being consumed are still buffered, so `fill_buf` returns them again.
         if let Ok(bytes) = self.reader.fill_buf() {
             self.line += lines(bytes.get(..count).unwrap_or(bytes));
         }
@@ -232,9 +233,9 @@ impl<R: BufRead> Read for Lines<R> {
     }
 }
 
-/// How many line ends there are.
+/// Counts newlines.
 pub(super) fn lines(bytes: &[u8]) -> u64 {
-    // most pieces have none
+    // Fast path: most pieces have no newline.
     if !bytes.contains(&b'\n') {
         return 0;
     }

@@ -22,14 +22,14 @@ use xml::XmlParts;
 pub struct Ocel<R> {
     parts: Parts<R>,
     objects: Objects,
-    /// An event that was read, with the objects for which it has to be given.
+    /// The current event, which is returned once for each name left in `cases`.
     event: Event,
     cases: VecDeque<String>,
     unknown: u64,
 }
 
 impl<R: BufRead> Ocel<R> {
-    /// `reader`: the log in UTF-8, unpacked, in JSON or XML; `objects`: what [`Objects::read`] found in it.
+    /// `reader` supplies uncompressed JSON or XML in UTF-8. `objects` is the result of [`Objects::read`] on the same log.
     pub fn new(reader: R, objects: Objects) -> Ocel<R> {
         Ocel {
             parts: Parts::new(reader, Wanted::Events),
@@ -40,10 +40,10 @@ impl<R: BufRead> Ocel<R> {
         }
     }
 
-    /// The next event; `None` at the end. Its attributes have the names of [`key`], whatever OCEL calls them.
+    /// Returns the next event, or `None` at the end. Its type, time and ID become attributes with the XES names in [`key`].
     ///
     /// # Errors
-    /// When the file is no OCEL 2.0 or ends too early, with the line. What follows is not known then.
+    /// The file is truncated or is not valid OCEL 2.0. Reading cannot continue afterwards.
     pub fn next_event(&mut self) -> Result<Option<Event>, Error> {
         loop {
             if let Some(name) = self.cases.pop_front() {
@@ -99,7 +99,7 @@ impl<R: BufRead> Ocel<R> {
     }
 }
 
-/// Whether a file that begins like this is OCEL.
+/// Detects OCEL from a file's first bytes.
 pub fn is_ocel(begin: &[u8]) -> bool {
     match begin.trim_ascii_start().first() {
         Some(b'{') => json::is_ocel(begin),
@@ -115,7 +115,7 @@ enum Wanted {
     Events,
 }
 
-/// A part of a file, in either of its forms.
+/// An item parsed from either JSON or XML.
 enum Part {
     Object {
         id: String,
@@ -123,7 +123,7 @@ enum Part {
         line: u64,
     },
     Event(EventPart),
-    /// Events of this type have an attribute of this name and type.
+    /// Declares the name and data type of an attribute of the event type `event`.
     Declared {
         event: String,
         name: String,
@@ -134,7 +134,7 @@ enum Part {
 #[derive(Default)]
 struct EventPart {
     line: u64,
-    /// Empty where it has none, as the next two.
+    /// `id`, `kind` and `time` are empty if the event lacks them.
     id: String,
     kind: String,
     time: String,
@@ -143,7 +143,7 @@ struct EventPart {
 }
 
 enum Parts<R> {
-    /// Nothing was read: the first sign says which form it has.
+    /// Nothing has been read yet. The first character will decide between JSON and XML.
     Begin(Option<R>, Wanted),
     Json(JsonParts<R>),
     Xml(XmlParts<R>),

@@ -14,8 +14,8 @@ enum Form<'a> {
     Simple(&'a str, Simple),
 }
 
-/// Where the parts of `<NAME key="KEY" value="VALUE"/>` end, with nothing in them that stands for something else. Nearly all
-/// elements of a log in XES are such; read as any other, each would take several times as long.
+/// The end offsets of the parts of `<NAME key="KEY" value="VALUE"/>`, when nothing in it needs unescaping. Nearly all XES
+/// elements have this form, and the general parser takes several times as long to read them.
 #[derive(Clone, Copy)]
 pub(super) struct Simple {
     name: usize,
@@ -28,7 +28,7 @@ const VALUE: &str = "\" value=\"";
 const END: &str = "\"/>";
 
 impl Simple {
-    /// `text`: an element from its first sign to its last.
+    /// Matches a whole tag, from `<` to `>`, against the simple form.
     pub fn of(text: &str) -> Option<Simple> {
         let bytes = text.as_bytes();
         let name = text.find('"')?.checked_sub(KEY.len() - 1)?;
@@ -60,7 +60,7 @@ impl<'a> Tag<'a> {
         Tag { form, line }
     }
 
-    /// Its name without a prefix.
+    /// The element's name without its namespace prefix.
     pub fn name(&self) -> &str {
         match &self.form {
             Form::Any(tag) => {
@@ -84,7 +84,7 @@ impl<'a> Tag<'a> {
             }
         };
         let mut values = [const { None }; N];
-        // that no attribute is there twice takes time in the square of their number
+        // Skip the check for duplicate attributes, which takes quadratic time.
         for attribute in tag.attributes().with_checks(false) {
             let wrong = |e: &dyn std::fmt::Display| {
                 Error::new(self.line, format!("<{}> cannot be read: {e}", self.name()))

@@ -1,10 +1,10 @@
-//! Logs as other programs write them, and as they never should be: given a text, which events come out.
+//! Tests which events and errors result from valid and malformed logs.
 
 mod ocel;
 
 use super::{Error, Event, Value, Xes, key};
 
-/// A case in brackets, then what its event says; at the end the error, if there is one.
+/// Formats each event with its case in brackets, followed by any error that stopped the reader.
 fn read_all(log: &str) -> Vec<String> {
     let mut reader = Xes::new(log.as_bytes());
     let mut found = Vec::new();
@@ -120,7 +120,7 @@ fn a_trace_without_a_name_is_a_case_of_its_own_wherever_it_is() {
     let found = names(&traces);
     assert_eq!(found.len(), 4, "{found:?}");
     assert!(found.iter().all(|name| name.starts_with("unnamed-")));
-    // in another export
+    // The same traces get the same names in another export.
     assert_eq!(
         names(&traces[1..])[..2],
         [found[1].clone(), found[0].clone()]

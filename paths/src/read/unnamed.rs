@@ -4,16 +4,16 @@ use super::event::{Attribute, Value};
 use sha2::{Digest as _, Sha256};
 use std::collections::HashMap;
 
-/// Makes a name of what a case begins with: the same case has the same name in another export, and two that begin alike get
-/// two names.
+/// Names a case by hashing its attributes and first event, so that it gets the same name in every export. Further cases with
+/// the same hash get a numeric suffix.
 #[derive(Default)]
 pub(super) struct Unnamed {
-    /// How often each name was made, by its first digits.
+    /// How often each hash has occurred, by its first eight bytes.
     made: HashMap<u64, u32>,
 }
 
 impl Unnamed {
-    /// `case`: its attributes; `first`: those of its first event.
+    /// Generates a name from the attributes of the `case` and of its `first` event.
     pub fn name(&mut self, case: &[Attribute], first: &[Attribute]) -> String {
         let mut hash = Sha256::new();
         for attributes in [case, first] {

@@ -10,7 +10,7 @@ pub(super) struct Values<R> {
     line: u64,
     /// The value that was read last.
     text: Vec<u8>,
-    /// Whether the object has begun.
+    /// Whether the opening brace has been read.
     begun: bool,
 }
 
@@ -43,7 +43,7 @@ impl<R: BufRead> Values<R> {
         }
     }
 
-    /// Passes over the sign that has to come next.
+    /// Consumes the next non-whitespace byte, which must be `sign`. `what` describes it in the error.
     fn expect(&mut self, sign: u8, what: &str) -> Result<(), Error> {
         match self.peek()? {
             Some(next) if next == sign => {
@@ -59,7 +59,7 @@ impl<R: BufRead> Values<R> {
         Error::new(self.line, "the file ends unexpectedly; is it complete?")
     }
 
-    /// The name of the next value of the object; `None` at its end.
+    /// Reads the object's next key and its colon. Returns `None` at the closing brace.
     pub fn key(&mut self) -> Result<Option<String>, Error> {
         if !self.begun {
             self.expect(b'{', "an event log in OCEL, which starts with { or <")?;
@@ -84,12 +84,12 @@ impl<R: BufRead> Values<R> {
         Ok(Some(key))
     }
 
-    /// Begins a list.
+    /// Consumes an array's opening bracket.
     pub fn open_list(&mut self, name: &str) -> Result<(), Error> {
         self.expect(b'[', &format!("a list for {name}"))
     }
 
-    /// Whether the list has one more value; else it is closed.
+    /// Advances to the array's next element, or consumes its closing bracket and returns `false`.
     pub fn element(&mut self) -> Result<bool, Error> {
         loop {
             match self.peek()? {
@@ -113,7 +113,7 @@ impl<R: BufRead> Values<R> {
         Ok((line, &self.text))
     }
 
-    /// Passes over the next value.
+    /// Skips the next value.
     pub fn pass(&mut self) -> Result<(), Error> {
         self.peek()?;
         self.scan(false)
@@ -150,19 +150,19 @@ fn broken(line: u64, error: &io::Error) -> Error {
     Error::new(line, format!("cannot continue reading: {error}"))
 }
 
-/// Where in a value the reader is.
+/// A state machine that finds the end of a JSON value.
 #[derive(Default)]
 struct Scan {
     depth: usize,
     quoted: bool,
     escaped: bool,
-    /// Its last sign was read.
+    /// Whether the value's last byte has been consumed.
     ended: bool,
     begun: bool,
 }
 
 impl Scan {
-    /// Whether the value ended before this byte; takes it otherwise.
+    /// Returns `true` if the value ended before this byte, and otherwise consumes the byte.
     fn ends_before(&mut self, byte: u8) -> bool {
         if self.ended {
             return true;
@@ -176,7 +176,8 @@ impl Scan {
         match byte {
             b'"' => self.quoted = true,
             b'{' | b'[' => self.depth += 1,
-            // what follows a number or a word, or is no value
+            // A delimiter ends a number or literal. If no value has started, it is consumed so that the reader still
+            // advances.
             b'}' | b']' | b',' | b':' if self.depth == 0 => {
                 self.ended = true;
                 return self.begun;

@@ -10,32 +10,32 @@ use super::unnamed::Unnamed;
 use std::io::BufRead;
 use std::sync::Arc;
 
-/// Reads the events of a log in their order.
+/// Reads a log's events in file order.
 ///
-/// Only what is directly in an event or a trace counts. Attributes in attributes and lists are metadata, and what a log
-/// declares for all events gives them no values. An event outside of a trace has no case.
+/// Only the direct attributes of events and traces are read. Nested attributes and lists are skipped, and the log's global
+/// attributes supply no defaults. An event outside a trace has no case.
 pub struct Xes<R> {
     markup: Markup<R>,
     trace: Trace,
     unnamed: Unnamed,
-    /// Whether there was a log.
+    /// Whether the `<log>` tag has been read.
     begun: bool,
 }
 
-/// The trace in which the reader is.
+/// The state of the trace being read.
 enum Trace {
     None,
-    /// Its attributes so far: there was no event yet.
+    /// Collecting the trace's attributes, before its first event.
     Begun(Kept),
     Known(Arc<Case>),
 }
 
-/// How many elements are open in a log, and in a trace.
+/// The nesting depths inside `<log>` and inside `<trace>`.
 const LOG: usize = 1;
 const TRACE: usize = 2;
 
 impl<R: BufRead> Xes<R> {
-    /// `reader`: the log in UTF-8, unpacked.
+    /// `reader` must supply uncompressed UTF-8.
     pub fn new(reader: R) -> Xes<R> {
         Xes {
             markup: Markup::new(reader),
@@ -45,10 +45,10 @@ impl<R: BufRead> Xes<R> {
         }
     }
 
-    /// The next event; `None` at the end.
+    /// Returns the next event, or `None` at the end.
     ///
     /// # Errors
-    /// When the file is no XES or ends too early, with the line. What follows is not known then.
+    /// The file is truncated or is not valid XES. Reading cannot continue afterwards.
     pub fn next_event(&mut self) -> Result<Option<Event>, Error> {
         loop {
             let (depth, line) = (self.markup.depth(), self.markup.line());
@@ -115,7 +115,7 @@ impl<R: BufRead> Xes<R> {
         }
     }
 
-    /// Reads an event whose begin was read.
+    /// Reads the rest of an event after its start tag.
     fn event(&mut self, line: u64, empty: bool) -> Result<Event, Error> {
         let depth = self.markup.depth();
         let mut attributes = Kept::default();

@@ -4,19 +4,19 @@ use super::conformance::Model;
 use crate::log::Activity;
 use std::collections::{BTreeMap, VecDeque};
 
-/// What cannot be reached; small enough to be added to.
+/// The cost of an unreachable state. It leaves headroom, so that adding to it cannot overflow.
 const NEVER: u64 = u64::MAX / 4;
 
-/// A model as places: 0 is before the start of a walk, and each activity has one of the others.
+/// A model as a graph of states, called places. Place 0 is the start, and each activity has its own place.
 pub(super) struct Aligner {
     places: BTreeMap<Activity, usize>,
-    /// From where one step leads to each place.
+    /// The direct predecessors of each place.
     before: Vec<Vec<usize>>,
-    /// How many steps it is from each place to each other.
+    /// The length of the shortest path between each pair of places.
     distances: Vec<Vec<u64>>,
-    /// The places where a walk may end.
+    /// The places at which the model allows a case to end.
     ends: Vec<usize>,
-    /// For each place the cost of being there after the events so far.
+    /// For each place, the lowest cost of reaching it with the events so far.
     costs: Vec<u64>,
 }
 
@@ -50,9 +50,10 @@ impl Aligner {
         }
     }
 
-    /// A step of both costs nothing, an event that the walk lacks and a step that the case lacks cost 1.
+    /// The cost of the optimal alignment. An event that matches a step of the model is free. Skipping an event or inserting
+    /// a missing step costs 1.
     pub fn cost(&mut self, path: &[Activity]) -> u64 {
-        // to be at a place before any event, all steps up to it are inserted
+        // Before the first event, a place can be reached only by inserting every step up to it.
         self.costs.copy_from_slice(&self.distances[0]);
         for activity in path {
             let place = self.places.get(activity).copied();
@@ -66,7 +67,7 @@ impl Aligner {
             if let Some(place) = place
                 && together < self.costs[place]
             {
-                // and from there on, with inserted steps
+                // Propagate the lower cost to the places that can be reached from here by inserting steps.
                 for (cost, steps) in self.costs.iter_mut().zip(&self.distances[place]) {
                     *cost = (*cost).min(together + steps);
                 }
@@ -77,7 +78,7 @@ impl Aligner {
     }
 }
 
-/// The fewest steps from one place to each.
+/// The shortest distance from one place to every other, by breadth-first search.
 fn distances(after: &[Vec<usize>], from: usize) -> Vec<u64> {
     let mut found = vec![NEVER; after.len()];
     found[from] = 0;

@@ -51,16 +51,17 @@ pub(crate) struct Measure {
     is_variable: bool,
     /// The column of [`SHARED_SIGNAL`], and for each such signal, the execution that adds its amount.
     shared: Option<(usize, HashMap<u32, u64>)>,
-    /// For each activity, whether its events add only their own values. Executions decide that for themselves.
+    /// For each activity, whether its events add only a value that they carry themselves, rather than an inherited one. When
+    /// a variable is summed over executions, [`Measure::of_events`] decides this per execution instead.
     adds_own: Vec<bool>,
-    /// The same by the activities of the whole log. Empty unless a variable is summed per event.
+    /// Like `adds_own`, but indexed by the activities of the unfiltered log. Empty unless a variable is summed per event.
     carriers: Vec<bool>,
     /// The paths that enter the query's `during` with a value that was counted before it, and the start of that range.
     spent: HashSet<u64>,
     since: i64,
 }
 
-/// What has become of a path's latest value.
+/// Whether a path's latest value is still available to be added to a sum.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Latest {
     /// It is unknown, or belongs to one of the customer's earlier paths.
@@ -88,7 +89,8 @@ impl Measure {
                     "measure: there is no variable called {name:?}; define it in `variables`"
                 )));
             }
-            // The whole log decides, or a day with only free orders would count earlier amounts again.
+            // Use the unfiltered log to find which activities carry amounts. Otherwise, in a period in which no order has an
+            // amount, orders would inherit earlier amounts and count them again.
             (Property::Variable(_), Some(column)) if per_event => {
                 carries = carriers(scope.whole, &[Reader::Own(column)]).remove(0);
                 for (own, name) in adds_own.iter_mut().zip(scope.log.names()) {
@@ -121,8 +123,8 @@ impl Measure {
         }))
     }
 
-    /// Notes the values that events of these activities have taken before the query's `during`, so that an amount does not
-    /// count again in the next period.
+    /// Finds the paths whose current value was already counted by one of these activities before the query's `during`, so
+    /// that the same amount does not count in two periods.
     pub fn skip_spent(&mut self, scope: Scope<'_>, activities: &[String]) {
         let visible = filter::visible(scope.whole, scope.query);
         let counted = matching_or_all(scope.whole, activities)
@@ -228,7 +230,8 @@ impl Measure {
     }
 }
 
-/// For each signal that moved several executions, the first of them in which it gave a counted event an amount.
+/// Chooses the execution that adds the amount of each signal that moved several: the first in which a counted event has that
+/// amount.
 fn owners(
     scope: Scope<'_>,
     (signals, amounts): (usize, usize),
@@ -322,7 +325,7 @@ pub(super) struct Sum {
 }
 
 impl Sum {
-    /// Cases are numbered from 1, and their amounts are added together.
+    /// Adds an amount. Cases must be numbered from 1, and each case's amounts must be added consecutively.
     pub fn add(&mut self, amount: i128, case: u32) {
         self.cases += u32::from(std::mem::replace(&mut self.last_case, case) != case);
         self.amounts += 1;

@@ -19,7 +19,7 @@ pub(super) const MAX_PERIODS: usize = 400;
 /// Gives each event a *code*: the number of its activity, value, version or period.
 pub(crate) enum Axis {
     Activity,
-    /// With the number of the end of a path, and whether repeats are skipped.
+    /// Groups by the next activity. Holds the activity number of `__END__`, and whether to skip consecutive repeats.
     Next(Activity, bool),
     First,
     Last,
@@ -29,7 +29,7 @@ pub(crate) enum Axis {
     Begun(Calendar),
 }
 
-/// Tests a code.
+/// Tests whether a code from [`Axis::code`] belongs to a row or column.
 pub(crate) type Matcher = Box<dyn Fn(i64) -> bool>;
 
 impl Axis {
@@ -79,7 +79,7 @@ impl Axis {
         })
     }
 
-    /// The code of an attempt at a funnel, given the positions of its steps. It has at least one.
+    /// The group of an attempt at a funnel. `steps` has the positions of its events, and must not be empty.
     pub fn code_of_steps(&self, case: &Case<'_>, steps: &[usize], split_at: SplitAt) -> i64 {
         let Axis::Property(reader) = self else {
             return self.code(case, steps[0]);
@@ -159,7 +159,7 @@ pub(super) struct Tally<'a> {
     range: Option<(i64, i64)>,
     /// Otherwise, each code's number of cases, the last case that had it, and how often it was added.
     cases: Vec<(u32, u32, u64)>,
-    /// Each code's rank, if something matters more than its number of cases.
+    /// Scores by code, if the axis is ranked by a metric. The number of cases then only breaks ties.
     pub scores: HashMap<usize, i128>,
 }
 
@@ -173,7 +173,7 @@ impl<'a> Tally<'a> {
         }
     }
 
-    /// Cases are numbered from 1.
+    /// Records that a code occurs in a case. Cases must be numbered from 1.
     pub fn add(&mut self, code: i64, case: u32) {
         if self.axis.calendar().is_some() {
             let (first, last) = self.range.unwrap_or((code, code));
@@ -189,7 +189,7 @@ impl<'a> Tally<'a> {
         *cases += u32::from(std::mem::replace(last, case) != case);
     }
 
-    /// Ranks the codes by their number of events. Only an axis that is per event has seen them all.
+    /// Ranks the codes by their number of events. Valid only for a per-event axis, since others tally one event per case.
     pub fn rank_by_events(&mut self) {
         let times = self.cases.iter().map(|(.., times)| i128::from(*times));
         self.scores = times.enumerate().filter(|(_, times)| *times > 0).collect();

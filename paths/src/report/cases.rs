@@ -16,7 +16,7 @@ const LISTED: usize = 100;
 /// The most values of one property in a row.
 const VALUES: usize = 5;
 
-/// The cases with the newest events, and then by name.
+/// Lists the most recently active cases, breaking ties by name.
 pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
     let Scope { log, query, .. } = scope;
     let (listed, part) = (query.cases_top.unwrap_or(LISTED), query.cases_part);
@@ -54,7 +54,8 @@ pub(super) fn report(scope: Scope<'_>) -> Result<Cases, ReportError> {
     })
 }
 
-/// The number whose cases are listed. Their rows describe the events that it counted, so their amounts add up to it.
+/// The pivot cell or attribution credit that the query drills down into. Each listed case shows only the events that were
+/// counted there, so that the listed amounts add up to the reported number.
 struct Figure<'a> {
     shares: Shares,
     measure: Option<String>,
@@ -116,7 +117,7 @@ impl<'a> Figure<'a> {
     }
 }
 
-/// FNV-1a, which every node and release computes alike.
+/// The FNV-1a hash, which is stable across nodes and releases.
 fn fnv(name: &str) -> u32 {
     let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     name.bytes().fold(0x811c_9dc5, step)

@@ -2,8 +2,8 @@
 
 use std::f64::consts::SQRT_2;
 
-/// How often several things happened in each of two groups: the probability of shares that differ as much or more, if both
-/// groups were alike. The likelihood-ratio test, also called G-test.
+/// The p-value of a G-test (likelihood-ratio test) that two groups have the same distribution of outcomes. Each row has one
+/// outcome's count in both groups.
 pub(super) fn of_counts(rows: &[[u64; 2]]) -> f64 {
     let totals = rows.iter().fold([0.0, 0.0], |sums, row| {
         [sums[0] + row[0] as f64, sums[1] + row[1] as f64]
@@ -26,7 +26,7 @@ pub(super) fn of_counts(rows: &[[u64; 2]]) -> f64 {
     }
 }
 
-/// The same of times, each group in order: the test of Kolmogorov and Smirnov, with the approximation of Stephens.
+/// The p-value of a two-sample Kolmogorov-Smirnov test, using Stephens' approximation. Both samples must be sorted.
 pub(super) fn of_times(a: &[i64], b: &[i64]) -> f64 {
     if a.is_empty() || b.is_empty() {
         return 1.0;
@@ -42,7 +42,7 @@ pub(super) fn of_times(a: &[i64], b: &[i64]) -> f64 {
     let root = libm::sqrt(size * other / (size + other));
     let scaled = (root + 0.12 + 0.11 / root) * apart;
     if scaled < 0.2 {
-        // there the sum needs many terms, and is 1 to ten digits
+        // In this range the series converges slowly, and equals 1 to ten digits.
         return 1.0;
     }
     let terms = (1..=100_i32).map(|k| {
@@ -52,7 +52,7 @@ pub(super) fn of_times(a: &[i64], b: &[i64]) -> f64 {
     terms.sum::<f64>().clamp(0.0, 1.0)
 }
 
-/// Which of several tests count together as less likely than `level` by chance: Holm's correction.
+/// Which of these p-values are significant at `level`, after Holm's correction for multiple comparisons.
 pub(super) fn holm(tests: &[f64], level: f64) -> Vec<bool> {
     let mut order: Vec<usize> = (0..tests.len()).collect();
     order.sort_by(|a, b| tests[*a].total_cmp(&tests[*b]));
@@ -70,7 +70,7 @@ pub(super) fn holm(tests: &[f64], level: f64) -> Vec<bool> {
 fn chi_square(value: f64, degrees: u32) -> f64 {
     let (half, free) = (value / 2.0, f64::from(degrees));
     if degrees > 200 {
-        // Wilson and Hilferty: the cube root is nearly normal
+        // Wilson-Hilferty approximation: the cube root of a chi-square variable is nearly normal.
         let spread = 2.0 / (9.0 * free);
         let normal = (libm::cbrt(value / free) - (1.0 - spread)) / libm::sqrt(spread);
         return libm::erfc(normal / SQRT_2) / 2.0;
@@ -102,7 +102,7 @@ mod tests {
 
     #[test]
     fn probabilities_are_those_of_the_tables() {
-        // the values above which a variable is in one case of twenty
+        // Critical values of the chi-square distribution at the 5% level.
         for (degrees, value) in [
             (1, 3.841),
             (2, 5.991),
@@ -132,7 +132,7 @@ mod tests {
     fn times_differ_or_may_be_chance() {
         let a: Vec<i64> = (0..100).collect();
         let b: Vec<i64> = (20..120).collect();
-        // apart by 0.2: (7.0711 + 0.12 + 0.0156) * 0.2 = 1.4413
+        // The distributions differ by D = 0.2, which scales to (7.0711 + 0.12 + 0.0156) * 0.2 = 1.4413.
         near(of_times(&a, &b), 0.03136);
         near(of_times(&a, &a), 1.0);
         near(of_times(&a, &[]), 1.0);

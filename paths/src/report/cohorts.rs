@@ -98,7 +98,7 @@ pub(super) struct Table<'a> {
     cohorts: BTreeMap<i64, Cohort>,
 }
 
-/// Whether rows say which periods are complete. The basic form keeps exactly the fields that programs already compare.
+/// Whether rows say which periods are complete. Queries without these options omit those fields, for backward compatibility.
 pub(super) fn shows_progress(scope: Scope<'_>) -> bool {
     scope.query.cohorts.is_some() || scope.query.as_of.is_some()
 }

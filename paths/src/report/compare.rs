@@ -11,7 +11,7 @@ use crate::filter;
 use crate::log::Activity;
 use crate::query::Compare;
 
-/// An activity after another one, or the end after the last.
+/// A directly-follows pair, with its counts in both groups. `to` is `__END__` after a case's last event.
 struct Pair {
     from: Activity,
     to: Activity,
@@ -22,17 +22,17 @@ struct Pair {
     waits: [Vec<i64>; 2],
 }
 
-/// What is counted in both groups.
+/// The counts and durations of both groups.
 struct Groups {
     cases: Two,
     events: Two,
     converted: Two,
-    /// The cases that the conversion rate is a share of.
+    /// The denominator of the conversion rate, which excludes executions that a customer merge ended.
     rated: Two,
     durations: [Vec<i64>; 2],
     /// The cases that have each activity.
     having: Vec<Two>,
-    /// By (from, to).
+    /// Sorted by `(from, to)`.
     pairs: Vec<Pair>,
 }
 
@@ -137,7 +137,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Compare) -> Result<Comparison, Re
         part => tests.shares(*part, cases),
     });
     let having: Vec<_> = having.collect();
-    // what follows an activity is one question, however many answers it has
+    // Run one test per activity on the distribution of its successors, rather than one per pair.
     let mut following = vec![None; groups.having.len()];
     let mut left = vec![[0; 2]; groups.having.len()];
     for of_one in groups.pairs.chunk_by(|a, b| a.from == b.from) {

@@ -9,16 +9,16 @@ use crate::query;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Variants that the model has at most.
+/// The maximum number of variants from which the default model is built.
 const MODEL: usize = 10;
-/// Edges outside the model that are listed by default.
+/// The default number of deviating edges to list.
 const BAD: usize = 50;
-/// Variants whose cost is listed.
+/// The number of variants whose alignment cost is listed.
 const COSTS: usize = 50;
-/// The sum of the lengths of all variants above which they are not aligned.
+/// By default, alignment is skipped if the total length of all variants exceeds this.
 const LIMIT: u64 = 400_000;
 
-/// The edges, begins and ends that cases may have.
+/// The allowed edges, first activities and last activities.
 #[derive(Default)]
 pub(super) struct Model {
     pub edges: BTreeSet<(Activity, Activity)>,
@@ -27,7 +27,7 @@ pub(super) struct Model {
 }
 
 impl Model {
-    /// What happened in no case can be broken by none.
+    /// Resolves the query's model against a log, dropping the activities that never occur in it.
     fn given(log: &Log, given: &query::Model) -> Model {
         let numbers = |names: &[String]| names.iter().filter_map(|name| log.number(name)).collect();
         let edges = given.edges.iter();

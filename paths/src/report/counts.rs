@@ -7,7 +7,7 @@ use super::variants::Variants;
 use crate::log::{Activity, Log};
 use std::collections::BTreeMap;
 
-/// More activities have too many pairs to be read, and to be counted.
+/// The activity limit for [`eventually_follows`]. More would give too many pairs to read, and the sets must fit in a `u64`.
 const MOST_ACTIVITIES: usize = 60;
 
 pub(super) fn summary(log: &Log) -> Summary {
@@ -46,9 +46,9 @@ pub(super) fn by_name<T, V>(
         .collect()
 }
 
-/// In how many cases each activity is, whatever is done for each.
+/// Detects the first occurrence of each activity in a case, for counting distinct cases.
 pub(super) struct Distinct {
-    /// The number of the last case that had it.
+    /// For each activity, the number of the last case that contained it.
     seen: Vec<usize>,
     case: usize,
 }
@@ -65,7 +65,7 @@ impl Distinct {
         self.case += 1;
     }
 
-    /// Whether the case has it for the first time.
+    /// Whether this is the activity's first occurrence in the current case.
     pub fn is_new(&mut self, activity: Activity) -> bool {
         let seen = &mut self.seen[activity as usize];
         std::mem::replace(seen, self.case) != self.case
@@ -88,7 +88,7 @@ pub(super) fn activities(log: &Log) -> BTreeMap<String, ActivityCounts> {
     })
 }
 
-/// How many cases have each activity at this end.
+/// Counts cases by their first or last activity, whichever `end` selects.
 pub(super) fn ends(
     log: &Log,
     end: impl Fn(&[Activity]) -> Option<&Activity>,
@@ -149,7 +149,7 @@ pub(super) fn eventually_follows(log: &Log) -> Option<Vec<PairCount>> {
         return None;
     }
     let mut cases: BTreeMap<(Activity, Activity), u64> = BTreeMap::new();
-    // for each activity those that come after its first event, a bit each
+    // For each activity, a bit set of the activities that follow its first occurrence in the case.
     let mut after = vec![0_u64; size];
     log.each(|case| {
         let mut all = 0_u64;

@@ -31,13 +31,13 @@ impl Periods {
 
 /// How often an activity was not followed by another within the usual time.
 struct Stall {
-    /// The 95th percentile of the waits after it in the earlier period.
+    /// The 95th percentile of the wait after the activity, in the earlier period.
     usual: i64,
     due: Two,
     stalled: Two,
 }
 
-/// From one activity to another.
+/// A directly-follows pair, with its counts and waits in both periods.
 struct Step {
     from: Activity,
     to: Activity,
@@ -155,7 +155,7 @@ fn end(log: &Log, gap: i64) -> (i64, usize) {
     (newest.get(strays).copied().unwrap_or(i64::MIN), strays)
 }
 
-/// Covers the activities that were followed often enough in the earlier period to have a usual time.
+/// Counts the stalls after each activity that has enough waits in the earlier period to establish a usual time.
 fn stalls(log: &Log, periods: Periods, steps: &[Step]) -> Vec<(Activity, Stall)> {
     let mut stalls: Vec<Option<Stall>> = log.names().iter().map(|_| None).collect();
     for of_one in steps.chunk_by(|a, b| a.from == b.from) {

@@ -7,13 +7,13 @@ use crate::log::{Activity, Log};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// How many edges are a bottleneck.
+/// The number of edges in each ranking of bottlenecks.
 const MOST: usize = 20;
 
-/// The pairs of activities that follow each other, by (from, to).
+/// The directly-follows pairs of a log, sorted by `(from, to)`.
 pub(super) struct Edges {
     pairs: Vec<Pair>,
-    /// For each two activities the place of their pair, or `NONE`.
+    /// Maps `(from, to)` to an index in `pairs`.
     places: Places,
 }
 
@@ -63,7 +63,8 @@ impl Edges {
         self.pairs.len()
     }
 
-    /// The duration of each pair, those of one edge side by side, and so those of the edges from one activity.
+    /// The duration of every transition, grouped in the order of `pairs`. Each edge's durations are contiguous, as are those
+    /// of all edges from one activity.
     fn durations(&mut self, log: &Log) -> Vec<i64> {
         let mut next = Vec::with_capacity(self.pairs.len());
         let mut all = 0;
@@ -84,7 +85,7 @@ impl Edges {
     }
 }
 
-/// A number for each two activities: a square of them, by rows that are there only where something follows.
+/// A square matrix that maps a pair of activities to an index, or to [`Places::NONE`]. Rows are allocated on first use.
 pub(super) struct Places {
     size: usize,
     rows: Vec<Vec<u32>>,
@@ -110,7 +111,7 @@ impl Places {
     }
 }
 
-/// Takes as many from the front.
+/// Splits the first `events` durations off `rest`.
 fn part<'a>(rest: &mut &'a mut [i64], events: usize) -> &'a mut [i64] {
     let (part, behind) = std::mem::take(rest).split_at_mut(events);
     *rest = behind;

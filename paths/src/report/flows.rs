@@ -8,13 +8,13 @@ use std::collections::HashMap;
 
 /// The number of steps shown from the start.
 const STEPS: usize = 10;
-/// How many there are from an activity of choice.
+/// The number of steps shown before or after an anchor activity.
 const ANCHOR_STEPS: usize = 5;
 
 /// Counts links between steps.
 struct Flows {
     links: HashMap<(usize, Activity, Activity), u64>,
-    /// What follows the last event.
+    /// The marker appended to each path: `__END__`, or `__START__` when following paths backwards.
     end: Activity,
     steps: usize,
 }
@@ -37,7 +37,7 @@ impl Flows {
         }
     }
 
-    /// The links, in order: numbers of activities are in the order of their names.
+    /// The links, sorted by step and then by name, since activity numbers follow name order.
     fn rows(self, log: &Log) -> Vec<Link> {
         let mut links: Vec<_> = self.links.into_iter().collect();
         links.sort_unstable();
@@ -99,7 +99,7 @@ pub(super) fn paths_to(log: &Log, anchor: Option<&str>) -> Option<AnchoredFlows>
     })
 }
 
-/// The part of each link to the end that belongs to paths that are still open.
+/// For each link to `__END__`, counts the paths that are still open rather than finished.
 pub(super) fn in_progress(scope: Scope<'_>) -> InProgress {
     let Some(exits) = scope.known_exits() else {
         return InProgress::default();
@@ -115,7 +115,7 @@ pub(super) fn in_progress(scope: Scope<'_>) -> InProgress {
     }
 }
 
-/// Each case that has this activity, and where it first does.
+/// Visits each case that contains the activity `name`, with the position of its first occurrence.
 fn each_with(log: &Log, name: &str, mut look: impl FnMut(&[Activity], usize)) {
     let Some(anchor) = log.number(name) else {
         return;

@@ -71,7 +71,7 @@ pub(super) fn report(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<types::Funn
         .collect()
 }
 
-/// Whether the report has `in_progress`. The basic form keeps exactly the fields that programs already compare.
+/// Whether the report includes `in_progress`. Queries without these options omit it, for backward compatibility.
 pub(super) fn shows_progress(scope: Scope<'_>, asked: &Funnel) -> bool {
     let is_split = asked.by.is_some() || asked.over.is_some();
     scope.query.as_of.is_some()
@@ -94,7 +94,8 @@ pub(super) fn in_progress(scope: Scope<'_>, asked: &Funnel) -> Result<Vec<u64>, 
     Ok(counts)
 }
 
-/// The cases that got their group only after the first step. Such a group lacks the cases that dropped off before.
+/// Counts the cases whose `by` property was set only after the first step. They inflate their group's conversion rate,
+/// because cases that dropped off earlier never joined the group.
 pub(super) fn grouped_late(scope: Scope<'_>, asked: &Funnel) -> Result<u64, ReportError> {
     let zone = scope.query.zone();
     let axis = asked

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 
 pub(super) fn report(log: &Log) -> Intervals {
     let mut service: Vec<Vec<i64>> = vec![Vec::new(); log.names().len()];
-    // a wait is below zero where an activity begins before the one before it ends
+    // A wait is negative if an activity starts before the previous one ends.
     let mut waits: BTreeMap<(Activity, Activity), Vec<i64>> = BTreeMap::new();
     let mut order: Vec<usize> = Vec::new();
     log.each(|case| {
         order.clear();
         order.extend(0..case.activities.len());
-        // events are by the time they were done, and of equals by arrival
+        // The sort is stable, so events with equal start times stay ordered by completion, and then by arrival.
         order.sort_by_key(|at| case.starts[*at]);
         for at in &order {
             service[case.activities[*at] as usize].push(case.times[*at] - case.starts[*at]);

@@ -3,19 +3,19 @@
 use super::chance;
 use super::statistics::{share, statistics};
 
-/// Of all tests together: how likely it is that one of them calls chance a difference.
+/// The family-wise significance level: the accepted probability of any false positive among a report's tests.
 const LEVEL: f64 = 0.01;
-/// Cases that both groups have at least where anything is reported of their difference.
+/// The minimum sample size that each group needs for a test.
 pub(super) const LEAST: u64 = 30;
-/// Shares that are less apart do not matter, however sure it is that they differ.
+/// The minimum absolute difference between two shares that is reported, however significant a smaller one is.
 const POINTS: f64 = 0.05;
 /// The minimum ratio between two durations that counts as a difference.
 const LONGER: f64 = 1.2;
 
-/// One figure of each group.
+/// A count for each of the two groups.
 pub(super) type Two = [u64; 2];
 
-/// The tests that were made, in the order in which their results are asked for.
+/// The p-values of a report's tests. Adding a test returns its index, for looking up the result in [`Judged`].
 #[derive(Default)]
 pub(super) struct Tests(Vec<f64>);
 
@@ -31,7 +31,7 @@ impl Tests {
         self.add(sizes, || chance::of_times(&times[0], &times[1]))
     }
 
-    /// `None`: there are too few cases.
+    /// Runs a test and returns its index, or returns `None` if either group is smaller than [`LEAST`].
     pub fn add(&mut self, cases: Two, test: impl FnOnce() -> f64) -> Option<usize> {
         if cases.iter().any(|cases| *cases < LEAST) {
             return None;
@@ -40,7 +40,7 @@ impl Tests {
         Some(self.0.len() - 1)
     }
 
-    /// What they say once all are made.
+    /// Applies Holm's correction once all tests have been added.
     pub fn judged(self) -> Judged {
         Judged {
             counts: chance::holm(&self.0, LEVEL),
@@ -49,7 +49,7 @@ impl Tests {
     }
 }
 
-/// What the tests say together.
+/// Each test's p-value, and whether it is significant after correcting for multiple comparisons.
 pub(super) struct Judged {
     tests: Vec<f64>,
     counts: Vec<bool>,
@@ -65,7 +65,7 @@ impl Judged {
         test.is_some_and(|test| self.counts[test])
     }
 
-    /// To six decimals, as all shares.
+    /// A test's uncorrected p-value, rounded to six decimals.
     pub fn probability(&self, test: Option<usize>) -> Option<f64> {
         let rounded = |test: usize| (self.tests[test] * 1e6).round() / 1e6;
         test.map(rounded)

@@ -39,14 +39,15 @@ struct Narrowing {
 enum Repeats {
     /// The log has the shape that the definition asks for.
     AsGiven,
-    /// The report covers them, but conditions on the shape of paths must not see them.
+    /// The report counts repeats, but conditions on the shape of a path are evaluated with repeats merged.
     Counted,
-    /// The log has them only for the conditions that test single events.
+    /// The report sees repeats merged, but conditions on single events are evaluated with repeats kept.
     Tested,
 }
 
 impl Narrowing {
-    /// The cases behind a figure come from the same part of the log as the figure.
+    /// A filter that drills down into a report's number narrows the log as that report does, so that both see the same
+    /// cases.
     fn new(query: &Query, report: &str) -> Narrowing {
         let own = match report {
             "pivot" => Some(query.pivot_counting()),
@@ -90,7 +91,7 @@ impl Narrowing {
 struct Part {
     /// The log without the events that are hidden or cut off, if there are any.
     shown: Option<Log>,
-    /// Whether each case counts, unless all do.
+    /// Whether each case passes the filters; `None` if all do.
     selected: Option<Vec<bool>>,
     /// A log of only the selected cases.
     copy: OnceCell<Log>,
@@ -168,7 +169,8 @@ fn conditions(
     Ok(conditions)
 }
 
-/// Tests cases with their repeats merged if the report counts them, and with their repeats if it doesn't.
+/// Evaluates filters that need the opposite treatment of repeats from the report's: merged if the report keeps them, and
+/// kept if it merges them.
 fn in_other_view(
     whole: Scope<'_>,
     how: Narrowing,
@@ -227,7 +229,7 @@ impl<'a> Parts<'a> {
     }
 }
 
-/// Calls `read` with the cases that a sum covers, even if the query lists only those behind one of its cells. `counting` is
+/// Calls `read` with all cases that a sum covers, ignoring filters that drill down into one of its cells. `counting` is
 /// `None` for attribution.
 pub(super) fn with_summed<T>(
     scope: Scope<'_>,
@@ -274,7 +276,8 @@ pub fn excluding(log: &Log, exclude: &[Where]) -> Log {
     }
     let test = |(property, wanted): &(Property, Wanted)| {
         let mut accepted = Vec::from_iter(log.values().map(|text| wanted.accepts(text)));
-        // Leaving out payments whose mode is not live must keep the visits, which have no mode.
+        // A missing field matches only if the condition lists it. Otherwise, excluding payments whose `event.mode` is not
+        // `live` would also remove visits, which have no mode.
         accepted[0] &= !is_of_event(property) || wanted.lists_missing();
         Test::Value(Reader::new(log, property, Counts::Events), accepted)
     };

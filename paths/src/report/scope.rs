@@ -11,7 +11,7 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 #[derive(Clone, Copy)]
 pub(crate) struct Scope<'a> {
     pub log: &'a Log,
-    /// Whether each case of `log` counts, unless all do.
+    /// Whether each case of `log` is selected; `None` if all are.
     selected: Option<&'a [bool]>,
     /// The log before any filter.
     pub whole: &'a Log,
@@ -106,7 +106,7 @@ impl<'a> Scope<'a> {
         }
     }
 
-    /// The same, if the query says when paths end.
+    /// Like [`Self::exits`], but `None` if the query does not say when paths end.
     pub fn known_exits(self) -> Option<Exits> {
         self.query.ends.is_some().then(|| self.exits())
     }
@@ -130,7 +130,7 @@ impl<'a> Scope<'a> {
     }
 }
 
-/// Recognises a case in any part of its log.
+/// A hash that identifies a case across filtered copies of its log.
 pub(super) fn identity(case: &Case<'_>) -> u64 {
     let mut hasher = DefaultHasher::new();
     (case.whose.name, case.whose.key, case.path).hash(&mut hasher);
@@ -191,7 +191,7 @@ impl Exits {
         let end = match (self.of_journey, case.whose.ending) {
             (false, _) | (_, Ending::Unknown) => Some(last).filter(is_end),
             (true, Ending::InProgress) => return None,
-            // Details can follow the end.
+            // With the query's `details`, events such as `(action failed)` can follow the end stage.
             (true, _) => (0..=last).rfind(is_end),
         };
         if let Some(end) = end {

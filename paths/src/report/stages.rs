@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 
 /// The stage of activities that no rule names.
 const OTHER: &str = "other";
-/// The most memory of one expression.
+/// The maximum size of a compiled regular expression, in bytes.
 const LARGEST: usize = 1 << 20;
 
 pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, ReportError> {
     let (names, stage_of) = stages(log, rules)?;
-    // for each stage the durations of its visits, and those of a case together
+    // For each stage, the duration of every visit, and each case's total time there.
     let mut visits: Vec<Vec<i64>> = vec![Vec::new(); names.len()];
     let mut totals: Vec<Vec<i64>> = vec![Vec::new(); names.len()];
     let mut transitions: BTreeMap<(&str, &str), u64> = BTreeMap::new();
@@ -54,7 +54,7 @@ pub(super) fn report(log: &Log, rules: &[(String, String)]) -> Result<Stages, Re
     })
 }
 
-/// The names of the stages, each once, and for each activity the place of its own.
+/// Returns the distinct stage names, and for each activity the index of its stage.
 fn stages<'a>(
     log: &Log,
     rules: &'a [(String, String)],

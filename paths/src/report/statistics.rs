@@ -2,7 +2,7 @@
 
 use super::types::{Spread, Timings};
 
-/// A duration in microseconds as seconds, exact to the last digit that a double has.
+/// Converts microseconds to the nearest `f64` number of seconds.
 pub(super) fn seconds(micros: i128) -> f64 {
     decimal(micros)
 }
@@ -24,7 +24,7 @@ pub(super) fn decimal(micros: i128) -> f64 {
         .expect("digits around a point are a valid number")
 }
 
-/// A part of a whole; a share of nothing does not exist.
+/// `part / whole` rounded to six decimals, or `None` if `whole` is 0.
 pub(super) fn share(part: u64, whole: u64) -> Option<f64> {
     mean(i128::from(part) * 1_000_000, whole)
 }
@@ -34,7 +34,7 @@ pub(super) fn mean(sum: i128, count: u64) -> Option<f64> {
     (count > 0).then(|| decimal(rounded(sum, count.into())))
 }
 
-/// The nearest whole number; `by` is above 0.
+/// Divides and rounds to the nearest integer. `by` must be positive.
 fn rounded(value: i128, by: i128) -> i128 {
     (2 * value + by).div_euclid(2 * by)
 }
@@ -45,10 +45,10 @@ pub(super) fn statistics(durations: &mut [i64]) -> Timings {
     describe(durations)
 }
 
-/// The same as [`statistics`] in linear time: it sorts only the ranks that are read into place.
+/// Like [`statistics`], but in linear time: it selects only the ranks that it needs instead of sorting.
 pub(super) fn timings(durations: &mut [i64]) -> Timings {
     if let Some(last) = durations.len().checked_sub(1) {
-        // The nearest rank is always one of the two that are interpolated.
+        // Nearest-rank percentiles need no extra selection, since each is one of the two ranks used for interpolation.
         let (median, p95) = (last / 2, last * 95 / 100);
         let mut sorted = 0;
         for rank in [0, median, median + 1, p95, p95 + 1, last] {
@@ -99,12 +99,11 @@ fn describe(durations: &[i64]) -> Timings {
     }
 }
 
-/// The sum of durations, and the value in their middle, which may lie between two.
 pub(super) fn sum(durations: &[i64]) -> i128 {
     durations.iter().map(|d| i128::from(*d)).sum()
 }
 
-/// Twice the median of durations that are in order: a whole number.
+/// Twice the median of sorted durations. Doubling keeps the result an integer.
 pub(super) fn median_twice(sorted: &[i64]) -> i128 {
     let n = sorted.len();
     if n == 0 {
@@ -126,7 +125,7 @@ mod tests {
 
     #[test]
     fn quantiles_are_those_of_both_definitions() {
-        // check ticket -> decide of the textbook example
+        // The waits from "check ticket" to "decide" in the textbook example.
         let mut waits = [1_800, 7_440, 79_920, 178_680, 245_280, 578_640].map(|s| s * 1_000_000);
         let found = json!(statistics(&mut waits));
         assert_eq!(found["median"], 129_300.0);

@@ -6,13 +6,13 @@ use crate::log::{Activity, Log};
 use sha2::{Digest as _, Sha256};
 use std::collections::HashMap;
 
-/// How many are listed unless the query says it.
+/// The default number of variants to list.
 const LISTED: usize = 200;
 
-/// All variants, the most frequent first; of equals the one that is first by its names, a shorter one before what goes on.
+/// All variants, most frequent first. Ties are ordered lexicographically by activity name.
 pub(super) struct Variants {
     pub all: Vec<Variant>,
-    /// For each case the place of its variant.
+    /// For each case, the index of its variant in `all`.
     pub of_case: Vec<u32>,
 }
 
@@ -66,7 +66,7 @@ impl Variants {
         self.all.len()
     }
 
-    /// How many of the first are needed to cover 80 % of the cases.
+    /// How many of the most frequent variants are needed to cover 80% of the cases.
     pub fn needed(&self) -> usize {
         let all: u64 = self.all.iter().map(|variant| variant.cases).sum();
         let mut covered = 0;
@@ -77,7 +77,7 @@ impl Variants {
         enough.map_or(0, |at| at + 1)
     }
 
-    /// Over a line for each: how often, and what happened.
+    /// The SHA-256 of a text with one line per variant, giving its number of cases and its activities.
     fn hash(&self, log: &Log) -> String {
         let mut hash = Sha256::new();
         for variant in &self.all {

@@ -75,7 +75,7 @@ pub(super) fn report(
     let Scope { whole, query, .. } = parts.whole();
     let is_alone = names.len() == 1;
     if is_alone {
-        // No other report will say that the filter is not valid.
+        // Validate the filter here, since no other report was requested that would do so.
         parts.scope("totals")?;
     }
     let mut found = warnings(whole, query);
@@ -97,7 +97,7 @@ pub(super) fn report(
             found.push(Warning::new("late_groups", message));
         }
     }
-    // `all` includes the `incomplete` report.
+    // Skip the following warnings for `all`, whose `incomplete` report gives the same information.
     let is_named = |name: &str| !all && names.contains(&name);
     let timed = query.funnel.as_ref().filter(|asked| asked.has_window());
     if let Some(asked) =

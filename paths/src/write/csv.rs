@@ -25,7 +25,7 @@ impl<W: Write> Csv<W> {
         let mut values: Vec<Option<&Value>> = vec![None; self.columns.len()];
         let mut put = |name: &str, value| {
             let at = self.columns.get(name).ok_or_else(unseen)?;
-            // as in reading, the first of two counts
+            // If two attributes have the same name, the first wins, as it does when reading.
             values[*at] = values[*at].or(Some(value));
             io::Result::Ok(())
         };
@@ -100,12 +100,13 @@ fn cell(kind: Kind, text: &str) -> Cow<'_, str> {
     Cow::Borrowed(text)
 }
 
-/// Whether a spreadsheet would run a text instead of showing it, or a database take it for nothing. Numbers are no formulas.
+/// Whether text needs escaping because a spreadsheet would run it as a formula, or a database would read it as null. Signed
+/// numbers are safe.
 fn is_run(text: &str) -> bool {
     let signs = ['=', '+', '-', '@', '＝', '＋', '－', '＠'];
     let trimmed = text.trim();
     let begins = trimmed.starts_with(signs) || text.starts_with(['\t', '\r']);
-    // blanks before a quote look as if they were a mistake
+    // Readers may take a quote after leading whitespace for a misplaced CSV quote.
     let odd = trimmed == "\\N" || trimmed.starts_with('"') && !text.starts_with('"');
     odd || begins && trimmed.parse::<f64>().is_err()
 }

@@ -7,14 +7,14 @@ use crate::read::{Attribute, Event, Kind, Value, key};
 use serde_json::{Map, Value as Json, json};
 use std::io::{self, Write};
 
-/// When the attributes of an object that never change begin.
+/// The timestamp that OCEL uses for object attributes that never change.
 pub(super) const ALWAYS: &str = "1970-01-01T00:00:00Z";
 
 pub(super) struct OcelJson<W> {
     out: W,
     outline: Outline,
     together: Together,
-    /// What is before the next event.
+    /// The separator to write before the next event.
     mark: &'static str,
 }
 

@@ -40,7 +40,7 @@ impl<W: Write> Elements<W> {
         self.close(element)
     }
 
-    /// `always`: it is of an object, whose attributes have a time.
+    /// Writes an attribute. `always` adds the timestamp [`ALWAYS`], because an object's attributes need a time.
     fn attribute(&mut self, attribute: &Attribute, always: bool) -> io::Result<()> {
         let (kind, text) = plain(&attribute.value);
         let text = match (kind, &*text) {

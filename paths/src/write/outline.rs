@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::io;
 use std::sync::Arc;
 
-/// Finds the columns, types and objects of a log. It keeps the cases where the format lists them, and no events.
+/// Collects a log's columns, types and objects in a first pass. It stores cases only for OCEL, and never stores events.
 pub struct Outline {
     format: Format,
-    /// The place of each column of a table.
+    /// The index of each CSV column.
     pub(super) columns: HashMap<String, usize>,
     /// The type of all objects.
     pub(super) object_type: String,
@@ -25,11 +25,10 @@ pub struct Outline {
 /// Attributes with their kinds.
 pub(super) type Kinds = BTreeMap<String, Kind>;
 
-/// What every table begins with.
+/// The first columns of every CSV file.
 const COLUMNS: [&str; 3] = [key::CASE, key::ACTIVITY, key::TIME];
 
 impl Outline {
-    /// For a log in this format.
     pub fn new(format: Format) -> Outline {
         let columns = (0..).zip(COLUMNS);
         Outline {
@@ -43,14 +42,13 @@ impl Outline {
         }
     }
 
-    /// Calls the objects of OCEL by this type, instead of `case`.
+    /// Sets the OCEL object type. The default is `case`.
     #[must_use]
     pub fn object_type(mut self, name: impl Into<String>) -> Outline {
         self.object_type = name.into();
         self
     }
 
-    /// What the log will be written as.
     pub fn format(&self) -> Format {
         self.format
     }
@@ -64,7 +62,7 @@ impl Outline {
         names
     }
 
-    /// Looks at an event. All that will be written have to be seen, unless the format is XES.
+    /// Records what an event needs declared. Call it for every event before writing, unless the format is XES.
     pub fn see(&mut self, event: &Event) {
         match self.format {
             Format::Xes => {}
@@ -107,7 +105,7 @@ impl Outline {
         }
     }
 
-    /// Whether the event was seen, in a log that lists objects and types.
+    /// For OCEL, checks that the event's case, type and attributes were declared in the first pass.
     pub(super) fn check(&self, event: &Event) -> io::Result<()> {
         let case = event.case.as_ref().map(|case| &case.name.text);
         let known = case.is_none_or(|name| self.names.contains(name));
@@ -121,7 +119,7 @@ impl Outline {
     }
 }
 
-/// Why an event is not written.
+/// The error for an event that needs a declaration which the first pass did not collect.
 pub(super) fn unseen() -> io::Error {
     io::Error::new(
         io::ErrorKind::InvalidInput,
@@ -145,12 +143,12 @@ fn add(kinds: &mut Kinds, attribute: &Attribute) {
     }
 }
 
-/// What happened, as a type of events; empty where the event does not say it.
+/// The event's activity, which is its OCEL event type; empty if it has none.
 pub(super) fn activity(event: &Event) -> &str {
     event.get(key::ACTIVITY).map_or("", |value| &value.text)
 }
 
-/// The attributes that have no place of their own in OCEL.
+/// An event's attributes other than its activity, time and ID, which have dedicated fields in OCEL.
 pub(super) fn own(event: &Event) -> impl Iterator<Item = &Attribute> {
     let named = [key::ACTIVITY, key::TIME, key::ID];
     let attributes = event.attributes.iter();

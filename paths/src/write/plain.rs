@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use std::borrow::Cow;
 
-/// The value as its kind is written; a text where it is not what its kind says.
+/// A value's data type and canonical text. A value that is invalid for its type falls back to [`Kind::Text`].
 pub(super) fn plain(value: &Value) -> (Kind, Cow<'_, str>) {
     let trimmed = value.text.trim();
     let written = match value.kind {
@@ -26,14 +26,14 @@ pub(super) fn plain(value: &Value) -> (Kind, Cow<'_, str>) {
     }
 }
 
-/// In UTC, or without an offset where it has none.
+/// Normalises a time to UTC. A time without an offset stays local.
 fn time(text: &str) -> Option<String> {
     let instant = text.parse::<Timestamp>().map(|time| time.to_string());
     let local = || text.parse::<DateTime>().map(|time| time.to_string());
     instant.or_else(|_| local()).ok()
 }
 
-/// The text with a sign for each that XML cannot have.
+/// Replaces the characters that XML forbids with U+FFFD.
 pub(super) fn for_xml(text: &str) -> Cow<'_, str> {
     let wrong = |c: char| {
         c < ' ' && !matches!(c, '\t' | '\n' | '\r') || matches!(c, '\u{fffe}' | '\u{ffff}')

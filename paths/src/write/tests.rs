@@ -1,4 +1,4 @@
-//! What is written is read again as the same events, and other programs find what they need.
+//! Tests that written logs read back as the same events, and have the structure that other tools require.
 
 use super::{Format, Outline, Writer};
 use crate::read::{Attribute, Case, Event, Kind, Objects, Ocel, Xes, key};
@@ -17,12 +17,12 @@ fn written(events: &[Event], outline: Outline) -> String {
     String::from_utf8(bytes).expect("it is text")
 }
 
-/// Texts with all that means something in one of the formats; not only blanks, which say nothing.
+/// Generates non-blank text that includes the special characters of every format.
 fn text() -> impl Strategy<Value = String> {
     "[ -~\t\r\né𝄞]{0,6}[a-z&<>\"'=][ -~\t\r\né]{0,4}"
 }
 
-/// Attributes whose names say their kinds: OCEL in XML has one kind for each name.
+/// Generates attributes whose names include their data type, because OCEL XML allows only one type per name.
 fn attribute() -> impl Strategy<Value = (String, Attribute)> {
     let of = |kind: Kind, name: String, text: String| {
         let key = format!("{kind:?} {name}");
@@ -73,7 +73,7 @@ fn events() -> impl Strategy<Value = Vec<Event>> {
     })
 }
 
-/// An event without what is not the same when it is read again: its line, and 1 for true.
+/// Normalises what a round trip changes: the line number, and the spelling of booleans.
 fn again(mut event: Event) -> Event {
     event.line = 0;
     for Attribute { value, .. } in &mut event.attributes {
@@ -104,7 +104,7 @@ proptest! {
 
     #[test]
     fn ocel_is_read_again_as_the_same_events(events in events()) {
-        // the attributes of objects are written, but not read
+        // Object attributes are written, but the reader ignores them.
         let expected: Vec<Event> = events.iter().cloned().map(|mut event| {
             event.case = event.case.map(|case| Arc::new(Case::new(case.name.text.clone())));
             event

@@ -26,7 +26,7 @@ impl Shared {
 }
 
 impl Together {
-    /// Takes the next event, and gives the one before it if that is complete.
+    /// Merges an event into the pending one if it is a copy. Otherwise, returns the pending event and holds the new one.
     pub fn add(&mut self, event: &Event) -> Option<Shared> {
         let case = event.case.iter().map(|case| case.name.text.clone());
         let id = event.get(key::ID).filter(|id| !id.text.is_empty());
@@ -46,7 +46,7 @@ impl Together {
         self.last.replace(next)
     }
 
-    /// The last event.
+    /// Returns the event that is still pending at the end of the log.
     pub fn end(&mut self) -> Option<Shared> {
         self.last.take()
     }

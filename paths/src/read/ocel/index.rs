@@ -10,24 +10,22 @@ use std::io::BufRead;
 #[derive(Debug, Default)]
 pub struct Objects {
     types: Vec<ObjectType>,
-    /// The type of each, by its place in that list.
+    /// Maps each object's ID to the index of its type in `types`.
     all: HashMap<Box<str>, u32>,
     /// The type whose objects are the cases.
     cases: Option<u32>,
-    /// What is declared of attributes that are no texts, by the event's type and their name.
+    /// The declared data types of non-text attributes, by event type and attribute name.
     declared: HashMap<String, HashMap<String, Kind>>,
 }
 
-/// A type of objects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ObjectType {
-    /// Its name.
     pub name: String,
-    /// How many objects have it.
+    /// The number of objects of this type.
     pub objects: u64,
 }
 
-/// Why no type of objects was chosen.
+/// Why [`Objects::choose`] failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ObjectTypeError {
     /// There are no objects.
@@ -39,9 +37,7 @@ pub enum ObjectTypeError {
     /// No object has the type that was named.
     #[error("no object has the type {name:?}; the types are {}", listed(.types))]
     Unknown {
-        /// That name.
         name: String,
-        /// Those that there are.
         types: Vec<ObjectType>,
     },
 }
@@ -52,10 +48,10 @@ fn listed(types: &[ObjectType]) -> String {
 }
 
 impl Objects {
-    /// Reads a log up to its end, and keeps its objects.
+    /// Reads a whole log, and collects its objects and attribute types.
     ///
     /// # Errors
-    /// When the file is no OCEL 2.0 or ends too early, with the line.
+    /// The file is truncated or is not valid OCEL 2.0.
     pub fn read(reader: impl BufRead) -> Result<Objects, Error> {
         let mut objects = Objects::default();
         let mut parts = Parts::new(reader, Wanted::Objects);
@@ -75,10 +71,10 @@ impl Objects {
         Ok(objects)
     }
 
-    /// Makes the objects of this type the cases; where there is one type alone, it need not be named.
+    /// Selects the object type to use as cases. `name` is optional if the log has only one type.
     ///
     /// # Errors
-    /// When there is no such type, or no one alone.
+    /// No type matches, or the choice is ambiguous.
     pub fn choose(&mut self, name: Option<&str>) -> Result<(), ObjectTypeError> {
         let position = |same: &dyn Fn(&str) -> bool| {
             let mut found = (0..).zip(&self.types).filter(|(_, t)| same(&t.name));
@@ -102,7 +98,7 @@ impl Objects {
         Ok(())
     }
 
-    /// The types of the objects, those of most objects first.
+    /// The object types, most common first.
     fn sorted(&self) -> Vec<ObjectType> {
         let mut types = self.types.clone();
         types.sort_by(|a, b| b.objects.cmp(&a.objects).then_with(|| a.name.cmp(&b.name)));
@@ -112,7 +108,7 @@ impl Objects {
     fn add(&mut self, id: &str, kind: String, line: u64) -> Result<(), Error> {
         let known = self.types.iter().position(|t| t.name == kind);
         let place = known.unwrap_or(self.types.len());
-        // a type takes more memory than its number has bytes
+        // The cast cannot overflow: memory would run out long before 2^32 types.
         let number = place as u32;
         match self.all.entry(id.into()) {
             Entry::Occupied(entry) if *entry.get() == number => return Ok(()),

@@ -12,9 +12,9 @@ use std::io::BufRead;
 pub(super) struct JsonParts<R> {
     values: Values<R>,
     wanted: Wanted,
-    /// The list in which the reader is.
+    /// The top-level array being read.
     list: Option<List>,
-    /// What the last type of events says of its attributes.
+    /// Attribute declarations from the last event type that have not been returned yet.
     declared: VecDeque<Part>,
 }
 
@@ -75,7 +75,7 @@ struct TypeAttribute {
     kind: String,
 }
 
-/// Whether the object that begins there has a list of OCEL.
+/// Whether the start of a JSON file has one of OCEL's top-level keys.
 pub(super) fn is_ocel(begin: &[u8]) -> bool {
     let mut values = Values::new(begin);
     loop {
@@ -180,7 +180,7 @@ impl<R: BufRead> JsonParts<R> {
 fn parsed<'a, T: Deserialize<'a>>(line: u64, text: &'a [u8], what: &str) -> Result<T, Error> {
     serde_json::from_slice(text).map_err(|e| {
         let line = line + (e.line() as u64).saturating_sub(1);
-        // its own place is within the value
+        // Drop serde's position, which is relative to this value rather than to the file.
         let text = e.to_string();
         let why = text.split(" at line ").next().unwrap_or_default();
         Error::new(line, format!("the {what} cannot be read: {why}"))
@@ -206,12 +206,12 @@ fn event_part(line: u64, event: EventValue<'_>) -> Result<EventPart, Error> {
     Ok(part)
 }
 
-/// The text of a value, and what it is. Numbers keep their digits.
+/// A JSON value's text and data type. Numbers keep all their digits.
 fn text_of(value: &RawValue) -> (String, Kind) {
     let json = value.get();
     let kind = match json.as_bytes().first() {
         Some(b'"') => {
-            // it was read as JSON before
+            // The syntax was already checked when the `RawValue` was parsed.
             let text = serde_json::from_str(json).unwrap_or_default();
             return (text, Kind::Text);
         }

@@ -6,16 +6,16 @@ use crate::read::tag::Tag;
 use crate::read::{Attribute, Error, Kind, no_markup};
 use std::io::BufRead;
 
-/// How many elements are open in a log, and in one of its lists.
+/// The nesting depths inside `<log>`, and inside one of its lists such as `<events>`.
 const LOG: usize = 1;
 const LIST: usize = 2;
 
 pub(super) struct XmlParts<R> {
     markup: Markup<R>,
     wanted: Wanted,
-    /// The list in which the reader is.
+    /// The child of `<log>` being read.
     list: List,
-    /// The event whose attributes are declared.
+    /// The event type whose attribute declarations are being read.
     event: String,
 }
 
@@ -27,7 +27,6 @@ enum List {
     Other,
 }
 
-/// Which list has this name.
 fn list(name: &str) -> Option<List> {
     Some(match name {
         "objects" => List::Objects,
@@ -38,7 +37,7 @@ fn list(name: &str) -> Option<List> {
     })
 }
 
-/// Whether the first element in the log is one of those lists.
+/// Whether the root element's first child is one of OCEL's lists, such as `<object-types>`.
 pub(super) fn is_ocel(begin: &[u8]) -> bool {
     let mut markup = Markup::new(begin);
     loop {
@@ -121,10 +120,10 @@ impl<R: BufRead> XmlParts<R> {
         }
     }
 
-    /// Reads what is in an event.
+    /// Reads an event's attributes and object references, up to its end tag.
     fn event(&mut self, mut event: EventPart) -> Result<EventPart, Error> {
         let line = event.line;
-        // the attribute whose text is being read
+        // The attribute whose text is being read.
         let mut open: Option<Attribute> = None;
         while self.markup.depth() > LIST {
             match self.markup.next()? {

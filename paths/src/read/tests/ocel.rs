@@ -1,9 +1,9 @@
-//! The same log in JSON and in XML, and what is none.
+//! Tests the same OCEL log in JSON and XML, and invalid input.
 
 use super::shown;
 use crate::read::{ObjectTypeError, Objects, Ocel, is_ocel};
 
-/// Events are before the objects, and before what is declared of their attributes.
+/// The events come before both the objects and the attribute declarations.
 const JSON: &str = r#"{"$schema": {"events": []},
 "events": [
   {"id": "e1", "type": "place \"order\"", "time": "2026-01-01T09:00:00Z",

@@ -17,7 +17,7 @@ struct Attempt {
     last: i64,
 }
 
-/// Reuses its buffers from case to case.
+/// Finds a case's best attempt at a funnel. Its buffers are reused from case to case.
 pub(crate) struct Walker {
     /// The events that match each step.
     steps: Vec<Events>,
@@ -38,7 +38,8 @@ pub(crate) struct Walker {
     places: Vec<usize>,
     /// For each step reached, the latest attempt that reached it.
     attempts: Vec<Attempt>,
-    /// With step windows, for each step, the events from which the case can get as far as it does.
+    /// For each step, the matching events from which the case's deepest step can still be reached. Used only with step
+    /// windows.
     viable: Vec<Vec<usize>>,
 }
 
@@ -237,7 +238,8 @@ impl Walker {
         }
     }
 
-    /// Finds the earliest attempt that gets as far as `attempts`, so that a case's group does not depend on its success.
+    /// Finds the earliest attempt that reaches the depth found by [`Self::latest`]. Successful and failed cases are then
+    /// both grouped by their earliest qualifying events.
     fn earliest_within_steps(&mut self, case: &Case<'_>) {
         let depth = self.attempts.len();
         let next = |events: &[usize], at: usize| {

@@ -67,7 +67,7 @@ fn of_counted(
             audits[case.activities[one.event] as usize].add(measure, case, one.event, amount);
         });
     });
-    // Nobody expects an amount of every activity, unless they have named it.
+    // Activities that never have an amount deserve a warning only if the query lists them.
     let is_named = !counting.activities.is_empty();
     let audits = audits.into_iter().zip(scope.log.names());
     let (audits, activities): (Vec<Audit>, Vec<&str>) = audits

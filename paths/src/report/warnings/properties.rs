@@ -65,7 +65,7 @@ pub(super) fn warnings(log: &Log, query: &Query) -> Vec<Warning> {
 struct Expected<'a> {
     property: &'a Property,
     activities: Vec<bool>,
-    /// Describes one such event.
+    /// The wording for such an event in the warning, such as "start event".
     event: String,
     /// Whether each of the activities should have it, rather than any.
     of_each: bool,
