@@ -3,6 +3,7 @@
 mod files;
 mod offline_audiences;
 mod paths;
+mod strict;
 
 use crate::world::{Fault, Server, World};
 use sojourn_client::cli::{Exit, Output, Standalone};

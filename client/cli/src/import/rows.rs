@@ -115,7 +115,10 @@ impl Rows<'_> {
                             self.seen.old.warn(self.client, output).await;
                         }
                         let (answer, also_ends) = match row.signal {
-                            Err(e) => (Answer::Bad(e), Vec::new()),
+                            Err(e) => {
+                                more = !self.args.strict;
+                                (Answer::Bad(e), Vec::new())
+                            }
                             Ok(signal) => match self.enqueue(signal, also_ends).await {
                                 Ok((pending, ends)) => (Answer::Pending(pending), ends),
                                 Err(e) => return End::Stopped(e),
@@ -149,6 +152,13 @@ impl Rows<'_> {
                 taken = self.take(row) => taken,
             };
             if let Err(trouble) = taken {
+                let is_sent = |row: &&Row| matches!(row.answer, Answer::Pending(_));
+                let in_flight = ahead.iter().filter(is_sent).count();
+                if self.args.strict && in_flight > 0 {
+                    output.talk(format_args!(
+                        "warning: later rows were already on their way; up to {in_flight} may have been imported without being counted"
+                    ));
+                }
                 return End::Stopped(trouble);
             }
             progress.row();

@@ -1,0 +1,38 @@
+//! Tests where `signal import --strict` stops.
+
+use super::{Folder, import, json};
+use crate::world::{Fault, Server, World};
+use sojourn_client::cli::Exit;
+use std::collections::HashMap;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nothing_after_an_unreadable_row_is_sent() {
+    let world = World::faultless();
+    let server = Server::start(&world);
+    let folder = Folder::new();
+    let mut rows = ["id,app,act", "first,ada,A", ",ada,A"]
+        .map(String::from)
+        .to_vec();
+    rows.extend((0..2000).map(|n| format!("e{n},c{n},A")));
+    let file = folder.file("a.csv", rows.join("\n"));
+    let (exit, data, talk) = import(&server.url(), &file, &["--strict"]).await;
+    assert_eq!(exit, Exit::No, "{talk}");
+    assert_eq!(json(&data)["rows"], 1);
+    assert!(!talk.contains("later rows"), "{talk}");
+    let first = HashMap::from([("ada".to_owned(), vec!["first".to_owned()])]);
+    assert_eq!(world.state().applied, first);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refusal_reports_the_rows_in_flight() {
+    let world = World::new(|_, signal| match signal.id.as_str() {
+        "e1" => Fault::Invalid,
+        _ => Fault::None,
+    });
+    let server = Server::start(&world);
+    let folder = Folder::new();
+    let file = folder.file("a.csv", "id,app,act\ne1,ada,A\ne2,bo,A\ne3,cy,A\n");
+    let (exit, _, talk) = import(&server.url(), &file, &["--strict"]).await;
+    assert_eq!(exit, Exit::No, "{talk}");
+    assert!(talk.contains("up to 2 may have been imported"), "{talk}");
+}
