@@ -400,8 +400,8 @@ fn go_on(resume: &Resume, source: &mut Source, output: &mut Output) -> Result<Su
         .map_err(|e| CliError::no(format!("{data}: {e}")))?;
     if skipped < rows {
         return Err(CliError::no(format!(
-            "{data}: it has {skipped} rows, but {state} says that {rows} were imported; delete that file to import from the \
-             start, which is safe"
+            "{data}: it has {skipped} rows, but {state} says that {rows} were imported; delete that file {}",
+            resume::START_AGAIN
         )));
     }
     Ok(resume.state.summary.clone())

@@ -11,6 +11,9 @@ use std::path::{Path, PathBuf};
 /// How many leading bytes are hashed to recognise the file.
 const LOOKED_AT: u64 = 1 << 20;
 
+/// What deleting a state file does.
+pub(super) const START_AGAIN: &str = "to import from the start (rows that already arrived count as duplicates, unless they have changed and have no ID column)";
+
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct State {
@@ -86,10 +89,7 @@ impl Resume {
                 )));
             }
         };
-        let start_again = format!(
-            "delete {} to import from the start, which is safe",
-            path.display()
-        );
+        let start_again = format!("delete {} {START_AGAIN}", path.display());
         let state: State = serde_json::from_str(&text).map_err(|e| {
             CliError::no(format!(
                 "{} is not an import's state file ({e}); {start_again}",
