@@ -74,7 +74,10 @@ impl Client {
     ) -> Result<v1::TemplateRevision, Error> {
         let found = self.template_revisions(name, revision).await?;
         let found = found.into_iter().find(|one| one.revision == revision);
-        Ok(found.unwrap_or_default())
+        found.ok_or_else(|| {
+            let text = format!("template {name} has no revision {revision}");
+            Error::new(crate::Code::NotFound, text)
+        })
     }
 
     /// Saves the text of an earlier revision as a new one.
