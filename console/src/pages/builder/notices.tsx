@@ -6,7 +6,7 @@ import { many } from "../../format/numbers";
 import type { PublishResponse } from "../../api";
 import style from "./builder.module.css";
 import type { Edit } from "./edits";
-import { InlineCode } from "./inline-code";
+import { InlineCode } from "../../components/inline-code";
 import { addEmail } from "./palette";
 import type { Problem, Problems } from "./use-problems";
 

@@ -23,7 +23,7 @@ import { useMigration } from "../../api/journeys/migrations";
 import { type Words, wordsFor } from "./change-words";
 import style from "./dialogs.module.css";
 import type { Work } from "./drafts";
-import { InlineCode } from "./inline-code";
+import { InlineCode } from "../../components/inline-code";
 import { locationOf } from "./notices";
 import { Replay } from "./replay";
 import { type Tried, TriedTag } from "./tried";

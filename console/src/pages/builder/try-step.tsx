@@ -11,7 +11,7 @@ import { stageOf, stageTitle } from "../../api/journeys/journey";
 import { itemsOf } from "../../api/executions/timeline";
 import { Input } from "./forms/input";
 import { PairRows, parseValue, showValue } from "./forms/pairs";
-import { InlineCode } from "./inline-code";
+import { InlineCode } from "../../components/inline-code";
 import type { Step } from "./trial";
 import { parsePlace } from "../../document/place";
 import { decodeActionError } from "../../api/core/legacy";

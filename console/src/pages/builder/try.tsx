@@ -4,7 +4,7 @@ import type { Journey, Value } from "../../document";
 import { Button, Icon, IconButton, Spoken, TextArea } from "../../components";
 import { useSignalTitles } from "../../api/signals/signal-titles";
 import { summary } from "../../api/executions/why";
-import { InlineCode } from "./inline-code";
+import { InlineCode } from "../../components/inline-code";
 import {
   expecting,
   trialsOf,

@@ -5,6 +5,7 @@ import type { Journey } from "../../document";
 import { durationWords } from "../../document/duration";
 import { conditionLabel, fieldLabel } from "../../document/labels";
 import { Button, Icon, type IconName, Quiet, Shown, Spoken, Tag, Time, type Tone } from "../../components";
+import { InlineCode } from "../../components/inline-code";
 import { many } from "../../format/numbers";
 import { placeWords } from "../../document/place-words";
 import { journeyTitle, titleOf } from "../../format/states";
@@ -105,11 +106,6 @@ export function Flags({ execution }: { execution: Execution }) {
   );
 }
 
-/** Shows the parts of a sentence that are between backticks as code. */
-function WithCode({ text }: { text: string }) {
-  return text.split("`").map((part, at) => (at % 2 === 1 ? <code key={at}>{part}</code> : part));
-}
-
 /** "after 30d" as "after 30 days". */
 const withDurations = (text: string) =>
   text.replace(/(?<=\b(?:after|within) )(?:\d+[smhdw])+\b/g, (wait) => durationWords(wait));
@@ -132,7 +128,7 @@ function Conditions({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
             </Tag>
             {values !== "" && (
               <Quiet>
-                <WithCode text={values} />
+                <InlineCode>{values}</InlineCode>
               </Quiet>
             )}
           </li>
@@ -385,7 +381,7 @@ export function ExecutionCard({ workspace, id, brief }: { workspace: string; id:
               <Incident workspace={workspace} execution={execution} journey={journey} clear={() => setDeed("clear")} />
               <p className={style.summary}>
                 <Summary workspace={workspace} why={why} journey={journey} />
-                {why.refusedEntry !== "" && <WithCode text={` Since then, ${why.refusedEntry}.`} />}
+                {why.refusedEntry !== "" && <InlineCode>{` Since then, ${why.refusedEntry}.`}</InlineCode>}
               </p>
               <Pending execution={execution} />
               <Ways folded={brief} workspace={workspace} why={why} journey={journey} />

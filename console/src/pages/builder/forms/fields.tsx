@@ -6,7 +6,7 @@ import { titleOf } from "../../../document/labels";
 import { checkSignal } from "../../../document/signal-type";
 import { Button, Check, Icon, Spoken } from "../../../components";
 import { FieldPicker, type TextControl } from "../../../components/field-picker";
-import { InlineCode } from "../inline-code";
+import { InlineCode } from "../../../components/inline-code";
 import type { Problem } from "../use-problems";
 import { useForm, useValue } from "./context";
 import style from "./forms.module.css";

@@ -3,7 +3,7 @@ import type { EndpointOperation, OperationInput } from "../../../api";
 import { type Path, isMap, textOf, titleOf, valueAt } from "../../../document";
 import type { ActionKind } from "../../../document/actions";
 import { put, together } from "../edits";
-import { InlineCode } from "../inline-code";
+import { InlineCode } from "../../../components/inline-code";
 import { useForm, useValue } from "./context";
 import { Chips, Field, Flag, Personalised, Pick } from "./fields";
 import { Input } from "./input";

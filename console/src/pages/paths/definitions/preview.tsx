@@ -1,5 +1,5 @@
 // Applies the definition being edited to the recorded signals.
-import { useEffect, useState } from "react";
+import { useSettled } from "../../../api";
 import type { Reports, Variant } from "../../../api/path-reports";
 import { usePathReports } from "../../../api/analytics/paths";
 import { type Column, Empty, Notice, Panel, Quiet, Shown, Table } from "../../../components";
@@ -11,16 +11,6 @@ import type { Definition } from "./model";
 
 const reports = ["totals", "activities", "variants"] as const;
 const pause = 500;
-
-/** Follows `text` once typing pauses. */
-function useSettled(text: string): string {
-  const [settled, setSettled] = useState(text);
-  useEffect(() => {
-    const timer = setTimeout(() => setSettled(text), pause);
-    return () => clearTimeout(timer);
-  }, [text]);
-  return settled;
-}
 
 function Result({
   totals,
@@ -78,7 +68,7 @@ interface Props {
 }
 
 export function Preview({ workspace, text, definition }: Props) {
-  const settled = useSettled(text);
+  const settled = useSettled(text, pause);
   const isBlank = text.trim() === "" || (definition?.stages.length === 0 && definition.touchpoints.length === 0);
   const options = { keep: 2, when: !isBlank && settled === text };
   const read = usePathReports({ workspace, text: settled }, reports, { variants_top: 5 }, options);
