@@ -173,8 +173,8 @@ pub enum Command {
     Cluster(cluster::ClusterCommand),
     /// Analyse the paths that customers take
     ///
-    /// These commands analyse the signals recorded on a server, or an event log offline. See docs/paths.md for the reports,
-    /// their configuration and path definitions.
+    /// These commands analyse the signals recorded on a server, or an event log offline. See docs/reference/path-reports.md for the reports,
+    /// their configuration and filters.
     #[command(subcommand)]
     Path(path::PathCommand),
     /// Export signals, stage visits, executions or merges for a data warehouse or BI tool

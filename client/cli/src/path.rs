@@ -103,7 +103,7 @@ pub struct GraphArgs {
 pub struct ReportArgs {
     #[command(flatten)]
     log: LogArgs,
-    /// Comma-separated report names (see docs/paths.md), or `all` for every report that the configuration supports
+    /// Comma-separated report names (see docs/reference/path-reports.md), or `all` for every report that the configuration supports
     #[arg(long, default_value = "all", value_name = "NAME", value_parser = report_name)]
     report: String,
 }

@@ -57,7 +57,7 @@ pub(super) struct LogArgs {
     /// transitions
     #[arg(long, value_name = "FILE|NAME", conflicts_with_all = ["definition", "stages_of"], help_heading = HEADING)]
     pub model: Option<String>,
-    /// Only customers whose paths meet this JSON condition, such as '{"has": "paid"}'; see docs/paths.md
+    /// Only customers whose paths meet this JSON condition, such as '{"has": "paid"}'; see docs/reference/path-reports.md
     #[arg(long, value_name = "CONDITION", help_heading = HEADING)]
     filter: Vec<String>,
     /// Only paths that start at or after this time, such as 2026-11-21, 2026-11-21T10:00 or 7d; in --time-zone (default UTC) unless it has an offset
