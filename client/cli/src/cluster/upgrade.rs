@@ -49,7 +49,8 @@ fn summarise(previous: u32, level: u32) -> Result<String, CliError> {
     const ADVICE: &str = "`sojourn cluster upgrade --check` lists the nodes to upgrade";
     match (previous < level, level < NEWEST_LEVEL) {
         (true, false) => Ok(format!(
-            "the upgrade is finished: the feature level rose from {previous} to {level}"
+            "the upgrade is finished: the feature level rose from {previous} to {level}\n\
+             if a script runs `sojourn backup now`, make sure that it uses this version too"
         )),
         (false, false) => Ok(format!("the cluster is already at feature level {level}")),
         (true, true) => Ok(format!(
@@ -135,6 +136,7 @@ mod tests {
         for (previous, level, expected) in [
             (old - 1, old, "but this version supports"),
             (old, new, "the upgrade is finished"),
+            (old, new, "`sojourn backup now`"),
             (new, new, "already at"),
             (new + 1, new + 1, "already at"),
         ] {
