@@ -423,6 +423,29 @@ fn a_difference_is_named_where_it_is_more_than_chance() {
 }
 
 #[test]
+fn a_difference_within_chance_is_not_named() {
+    let mut log = LogBuilder::default();
+    for (group, buyers) in [("web", 54), ("shop", 50)] {
+        for n in 0..100 {
+            for (activity, time) in [(group, 0), (if n < buyers { "buy" } else { "leave" }, 1)] {
+                let event = Event {
+                    case: &format!("{group}{n}"),
+                    activity,
+                    time,
+                    start: None,
+                };
+                log.add(&event).expect("no reserved name");
+            }
+        }
+    }
+    let asked = json!({ "compare": { "group": { "has": "web" } }, "goals": "buy" });
+    let query: Query = serde_json::from_value(asked).expect("a query");
+    let found = report::make("compare", &log.build(), &query).expect("a report");
+    assert_eq!(found["goal"]["share"], json!([0.54, 0.5]));
+    assert_eq!(found["goal"]["differs"], false);
+}
+
+#[test]
 fn a_table_has_the_periods_of_its_time_zone_and_one_place_for_the_rest() {
     let mut log = LogBuilder::default();
     let mut add = |case: &str, activity: &str, time: &str| {

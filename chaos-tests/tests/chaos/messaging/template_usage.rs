@@ -120,6 +120,8 @@ async fn an_earlier_version_uses_its_template_until_its_customers_have_left() ->
         history.len() == 51 && history[50].subject == "1",
         "{history:?}"
     );
+    let zero = client.template_revision("new", 0).await;
+    ensure!(zero.is_err_and(|error| error.is_not_found()));
     let oldest = history[50].revision.to_string();
     cli.ends(0, &["template", "restore", "new", &oldest])
         .await?;
