@@ -315,6 +315,7 @@ fn needs(report: &str) -> &'static str {
         "stages" => "`stages`, each with a pattern for its activities",
         "sessionize" => "`session_gap_s`, the period of inactivity that ends a session",
         "compare" => "`compare`, with the conditions of a `group`",
+        "drift" => "`drift`, with the periods to compare",
         "pivot" => "`pivot`, with its `rows`",
         "interval" => "`start_key` or `columns.start`, and a file that records when events started",
         _ => "at most 60 activities",

@@ -328,6 +328,7 @@ fn invalid_queries_say_what_to_change() {
             "define it in `variables`",
         ),
         ("attribution", json!({}), "needs `goals`"),
+        ("drift", json!({}), "needs `drift`"),
         (
             "cohorts",
             json!({ "cohorts": { "period": "hour" } }),
