@@ -123,7 +123,7 @@ impl Client {
         Ok(answer.await?.deleted)
     }
 
-    /// Renders a template exactly as it would be sent. Check `error` in the response: if it is not empty, sending would fail.
+    /// Renders a template with the code that sends it. Check `error` in the response: if it is not empty, sending would fail.
     /// The request's `workspace` is replaced by this client's.
     ///
     /// # Errors

@@ -14,7 +14,7 @@ export interface TypeRow {
   last: bigint;
   /** The journeys and stages that customers were in when the signal failed to match. */
   places: { journey: string; stage: string; count: number }[];
-  /** Whether the signals matched no customer. */
+  /** Whether the signals reached no execution and matched no entry rule. */
   nobody: boolean;
 }
 
