@@ -36,3 +36,33 @@ async fn a_refusal_reports_the_rows_in_flight() {
     assert_eq!(exit, Exit::No, "{talk}");
     assert!(talk.contains("up to 2 may have been imported"), "{talk}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_corrected_row_is_not_skipped_when_it_sorts_earlier() {
+    let world = World::faultless();
+    let server = Server::start(&world);
+    let folder = Folder::new();
+    // The correction keeps the file's size and its first MiB.
+    let note = "x".repeat(11_000);
+    let mut rows = vec!["id,app,act,at,note".to_owned()];
+    rows.extend((0..100).map(|n| format!("e{n},c{n},A,2020-06-01,{note}")));
+    let save =
+        |day: &str| folder.file("a.csv", format!("{}\nlast,ada,A,{day},\n", rows.join("\n")));
+    let flags = ["--strict", "--time", "at", "--order", "time", "--yes"];
+    let (exit, data, talk) = import(&server.url(), &save("2020-13-01"), &flags).await;
+    assert_eq!(exit, Exit::No, "{talk}");
+    assert_eq!(json(&data)["rows"], 100);
+
+    let file = save("2020-01-13");
+    let (exit, data, talk) = import(&server.url(), &file, &flags).await;
+    assert_eq!(exit, Exit::No, "{talk}");
+    assert!(
+        (data + &talk).contains("earlier version of the data"),
+        "{talk}"
+    );
+
+    std::fs::remove_file(file.with_extension("csv.sojourn-import")).expect("the state file");
+    let (exit, _, talk) = import(&server.url(), &file, &flags).await;
+    assert_eq!(exit, Exit::Done, "{talk}");
+    assert_eq!(world.state().applied["ada"], ["last"]);
+}

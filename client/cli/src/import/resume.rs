@@ -22,6 +22,10 @@ pub(super) struct State {
     /// The file is recognised by its size and a hash of its first bytes.
     pub size: u64,
     pub beginning: String,
+    /// A hash of the whole file if its rows are sorted, because an edit anywhere can then move a row among those that a
+    /// resumed import skips. Older state files have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub contents: Option<String>,
     /// Identifies the mapping and the workspace, since changing either produces different signals.
     pub mapping: String,
     pub workspace: String,
@@ -59,12 +63,14 @@ impl Resume {
     ) -> Result<Resume, CliError> {
         let path = given.map_or_else(|| beside(data), Path::to_path_buf);
         let data = data.to_path_buf();
-        let (size, beginning) = identity(&data)
-            .map_err(|e| CliError::no(format!("{} cannot be read: {e}", data.display())))?;
+        let unreadable =
+            |e: std::io::Error| CliError::no(format!("{} cannot be read: {e}", data.display()));
+        let contents = batch.by_time.then(|| hash(&data, u64::MAX));
         let fresh = State {
             format: 1,
-            size,
-            beginning,
+            size: data.metadata().map_err(unreadable)?.len(),
+            beginning: hash(&data, LOOKED_AT).map_err(unreadable)?,
+            contents: contents.transpose().map_err(unreadable)?,
             mapping: mapping.to_owned(),
             workspace: workspace.to_owned(),
             cluster: cluster.to_owned(),
@@ -117,6 +123,8 @@ impl Resume {
             Some(
                 "belongs to an import in a different order, which you can continue with --order file or --order time",
             )
+        } else if state.contents.is_some() && state.contents != fresh.contents {
+            Some("belongs to an earlier version of the data")
         } else {
             None
         };
@@ -175,12 +183,15 @@ fn beside(data: &Path) -> PathBuf {
     PathBuf::from(name)
 }
 
-fn identity(data: &Path) -> std::io::Result<(u64, String)> {
-    let mut file = std::fs::File::open(data)?;
-    let size = file.metadata()?.len();
+/// Hashes up to `limit` leading bytes of a file.
+fn hash(data: &Path, limit: u64) -> std::io::Result<String> {
+    let mut file = std::fs::File::open(data)?.take(limit);
     let mut hash = sha2::Sha256::new();
-    let mut buffer = Vec::new();
-    (&mut file).take(LOOKED_AT).read_to_end(&mut buffer)?;
-    hash.update(&buffer);
-    Ok((size, hex::encode(&hash.finalize()[..16])))
+    let mut buffer = vec![0; 64 << 10];
+    loop {
+        match file.read(&mut buffer)? {
+            0 => return Ok(hex::encode(&hash.finalize()[..16])),
+            count => hash.update(&buffer[..count]),
+        }
+    }
 }
