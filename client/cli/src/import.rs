@@ -210,6 +210,11 @@ pub(super) async fn run(
     {
         output.talk(format_args!("note: {note}"));
     }
+    if exit != Exit::Done && consent.may_have_more() {
+        output.talk(
+            "warning: some opt-outs may not be recorded yet; until the import completes, those customers can get messages",
+        );
+    }
     if exit == Exit::Done
         && let Err(trouble) = seen.opt_outs.finish(&mut seen.unwoken, output).await
     {
@@ -378,7 +383,7 @@ async fn send(
         }
         (end @ (End::Interrupted | End::Stopped(_)), None) => {
             output.talk(
-                "it is safe to run the same command again: rows that already arrived count as duplicates",
+                "it is safe to run the same command again on the same data: rows that already arrived count as duplicates",
             );
             end
         }

@@ -185,6 +185,12 @@ impl SignalConsent {
             .collect()
     }
 
+    /// Whether stopping the import now can leave opt-outs unrecorded, because they are pending or further on in a stream.
+    pub fn may_have_more(&self) -> bool {
+        let is_stream = |file: &File| file.pass == Pass::Single && file.has_consent();
+        self.pending() != (0, 0) || self.state().files.iter().any(is_stream)
+    }
+
     /// What the user should know about the consent in the rows so far.
     pub fn notes(&self) -> Vec<String> {
         self.state().files.iter().flat_map(File::notes).collect()

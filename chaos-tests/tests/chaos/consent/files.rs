@@ -119,7 +119,13 @@ async fn opt_outs_in_files_stop_messages_and_unclear_files_change_nothing() -> R
     // An opt-out in imported history applies even if its row is invalid, unless the customer has consented since.
     shop.tell("email.subscribed", "hal", json!({})).await?;
     let history = "id,email,at,opt_out\ngil,,2020-01-05T10:00:00Z,Y\nhal,,2020-01-05T10:00:00Z,Y\nivy,,some day,Y";
-    read(&shop, 1, &format!("{sync} --time at --history"), history).await?;
+    for (flags, stops) in [("--history --strict", true), ("--history", false)] {
+        let output = read(&shop, 1, &format!("{sync} --time at {flags}"), history).await?;
+        ensure!(
+            output.contains("opt-outs may not be recorded") == stops,
+            "{output}"
+        );
+    }
     for (who, arrives) in [("gil", false), ("hal", true), ("ivy", false)] {
         ensure!(
             shop.offer(who, &format!("{who}@example.org")).await? == arrives,
