@@ -45,9 +45,13 @@ async fn a_corrected_row_is_not_skipped_when_it_sorts_earlier() {
     // The correction keeps the file's size and its first MiB.
     let note = "x".repeat(11_000);
     let mut rows = vec!["id,app,act,at,note".to_owned()];
-    rows.extend((0..100).map(|n| format!("e{n},c{n},A,2020-06-01,{note}")));
-    let save =
-        |day: &str| folder.file("a.csv", format!("{}\nlast,ada,A,{day},\n", rows.join("\n")));
+    rows.extend((0..100).map(|n| format!("e{n},c{n},A,2020-06-01T10:00:00Z,{note}")));
+    let save = |day: &str| {
+        folder.file(
+            "a.csv",
+            format!("{}\nlast,ada,A,{day}T10:00:00Z,\n", rows.join("\n")),
+        )
+    };
     let flags = ["--strict", "--time", "at", "--order", "time", "--yes"];
     let (exit, data, talk) = import(&server.url(), &save("2020-13-01"), &flags).await;
     assert_eq!(exit, Exit::No, "{talk}");
