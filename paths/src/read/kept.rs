@@ -12,12 +12,18 @@ pub(super) struct Kept {
 impl Kept {
     /// Adds an attribute, or reports an error on `line` if the total size exceeds [`LONGEST`].
     pub fn push(&mut self, attribute: Attribute, line: u64) -> Result<(), Error> {
-        let texts = attribute.key.len() + attribute.value.text.len();
-        self.bytes += texts + size_of::<Attribute>();
-        if self.bytes > LONGEST {
-            return Err(Error::new(line, "its attributes exceed 16 MiB"));
-        }
+        self.bytes = self.check_size(&attribute, line)?;
         self.list.push(attribute);
         Ok(())
+    }
+
+    /// Returns the total size with `attribute` included, or an error if it would not fit.
+    pub fn check_size(&self, attribute: &Attribute, line: u64) -> Result<usize, Error> {
+        let texts = attribute.key.len() + attribute.value.text.len();
+        let bytes = self.bytes + texts + size_of::<Attribute>();
+        if bytes > LONGEST {
+            return Err(Error::new(line, "its attributes exceed 16 MiB"));
+        }
+        Ok(bytes)
     }
 }

@@ -138,6 +138,8 @@ impl<R: BufRead> XmlParts<R> {
                 Piece::Text(text) => {
                     if let Some(attribute) = &mut open {
                         attribute.value.text.push_str(&text);
+                        // Entities split a text into pieces, each of which can be within the limit.
+                        event.attributes.check_size(attribute, line)?;
                     }
                 }
                 Piece::Close => {

@@ -174,3 +174,13 @@ fn what_is_no_log_or_not_all_of_it_is_named_with_its_line() {
         assert!(!is_ocel(other.as_bytes()), "{other}");
     }
 }
+
+#[test]
+fn an_oversized_xml_value_is_refused_before_its_end() {
+    let value = format!("{}&amp;", "x".repeat(1 << 20)).repeat(17);
+    let log = format!("<log><events><event><attributes><attribute name=\"note\">{value}");
+    let error = Ocel::new(log.as_bytes(), Objects::default())
+        .next_event()
+        .expect_err("it is too long");
+    assert_eq!(error.to_string(), "line 1: its attributes exceed 16 MiB");
+}
