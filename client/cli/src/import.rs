@@ -27,7 +27,7 @@ use plan::{Batch, Order, plan};
 use progress::Progress;
 use resume::Resume;
 use rows::Rows;
-use sojourn_formats::ReadSettings;
+use sojourn_formats::{ReadSettings, SignalConsent};
 use sojourn_journey::feature::Feature;
 use sojourn_sdk::{Client, DEADLINE_MAX};
 use source::Source;
@@ -129,6 +129,23 @@ pub(super) async fn run(
         );
     }
     let consent = args.consent.read(&mut mapping, &args.files)?;
+    let result = import_files(args, client, mapping, &consent, output).await;
+    if consent.may_be_unrecorded() {
+        output.talk(
+            "warning: some opt-outs may not be recorded yet; until the import completes, those customers can get messages",
+        );
+    }
+    result
+}
+
+/// Sends the rows and opt-outs of all files, and prints the results.
+async fn import_files(
+    args: &ImportArgs,
+    client: Client,
+    mut mapping: ReadSettings,
+    consent: &SignalConsent,
+    output: &mut Output,
+) -> Result<Exit, CliError> {
     let consent_notes = consent.notes();
     for note in &consent_notes {
         output.talk(format_args!("note: {note}"));
@@ -209,11 +226,6 @@ pub(super) async fn run(
         .filter(|note| !consent_notes.contains(note))
     {
         output.talk(format_args!("note: {note}"));
-    }
-    if exit != Exit::Done && consent.may_have_more() {
-        output.talk(
-            "warning: some opt-outs may not be recorded yet; until the import completes, those customers can get messages",
-        );
     }
     if exit == Exit::Done
         && let Err(trouble) = seen.opt_outs.finish(&mut seen.unwoken, output).await

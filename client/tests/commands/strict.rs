@@ -1,4 +1,4 @@
-//! Tests where `signal import --strict` stops.
+//! Tests imports that stop early, as with `signal import --strict`.
 
 use super::{Folder, import, json};
 use crate::world::{Fault, Server, World};
@@ -57,7 +57,16 @@ async fn a_corrected_row_is_not_skipped_when_it_sorts_earlier() {
     assert_eq!(exit, Exit::No, "{talk}");
     assert_eq!(json(&data)["rows"], 100);
 
-    let file = save("2020-01-13");
+    // A state file from 0.3.0 has no hash of the contents, and gains one when the import resumes.
+    let file = save("2020-13-01");
+    let state_file = file.with_extension("csv.sojourn-import");
+    let mut state = json(&std::fs::read_to_string(&state_file).expect("the state file"));
+    state.as_object_mut().expect("an object").remove("contents");
+    std::fs::write(&state_file, state.to_string()).expect("the state file");
+    let (_, _, talk) = import(&server.url(), &file, &flags).await;
+    assert!(talk.contains("resuming after row 100"), "{talk}");
+
+    save("2020-01-13");
     let (exit, data, talk) = import(&server.url(), &file, &flags).await;
     assert_eq!(exit, Exit::No, "{talk}");
     assert!(
@@ -65,8 +74,23 @@ async fn a_corrected_row_is_not_skipped_when_it_sorts_earlier() {
         "{talk}"
     );
 
-    std::fs::remove_file(file.with_extension("csv.sojourn-import")).expect("the state file");
+    std::fs::remove_file(state_file).expect("the state file");
     let (exit, _, talk) = import(&server.url(), &file, &flags).await;
     assert_eq!(exit, Exit::Done, "{talk}");
     assert_eq!(world.state().applied["ada"], ["last"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_import_that_cannot_resume_warns_about_its_opt_outs() {
+    let world = World::faultless();
+    let server = Server::start(&world);
+    let folder = Folder::new();
+    folder.file("a.csv.sojourn-import", "damaged");
+    for (column, warns) in [("unsubscribed", true), ("gift", false)] {
+        let file = folder.file("a.csv", format!("id,app,act,{column}\ne1,ada,A,yes\n"));
+        let (exit, _, talk) = import(&server.url(), &file, &[]).await;
+        assert_eq!(exit, Exit::No, "{talk}");
+        let warned = talk.contains("opt-outs may not be recorded");
+        assert_eq!(warned, warns, "{talk}");
+    }
 }

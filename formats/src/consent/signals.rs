@@ -38,6 +38,7 @@ struct State {
     /// By address and reason: the time of the latest refusal.
     suppressions: BTreeMap<(String, i32), i64>,
     source: String,
+    is_recorded: bool,
 }
 
 /// The time of a row that has none, which counts as now.
@@ -185,10 +186,15 @@ impl SignalConsent {
             .collect()
     }
 
-    /// Whether stopping the import now can leave opt-outs unrecorded, because they are pending or further on in a stream.
-    pub fn may_have_more(&self) -> bool {
-        let is_stream = |file: &File| file.pass == Pass::Single && file.has_consent();
-        self.pending() != (0, 0) || self.state().files.iter().any(is_stream)
+    /// Notes that every file was read to its end, and that the server has answered for every opt-out.
+    pub fn mark_recorded(&self) {
+        self.state().is_recorded = true;
+    }
+
+    /// Whether stopping the import now can lose opt-outs. Even with none pending, some may be unread or unacknowledged.
+    pub fn may_be_unrecorded(&self) -> bool {
+        let state = self.state();
+        !state.is_recorded && state.files.iter().any(File::has_consent)
     }
 
     /// What the user should know about the consent in the rows so far.

@@ -43,7 +43,9 @@ impl OptOuts {
         output: &mut Output,
     ) -> Result<(), CliError> {
         self.suppress(output).await?;
-        self.send_signals(unwoken, output).await
+        self.send_signals(unwoken, output).await?;
+        self.consent.mark_recorded();
+        Ok(())
     }
 
     async fn suppress(&mut self, output: &mut Output) -> Result<(), CliError> {

@@ -1,5 +1,5 @@
 //! Saves an import's progress next to its data, so that it can resume after an interruption. Losing the file only costs
-//! time, because importing again is safe.
+//! time, because importing the same data again is safe.
 
 use super::plan::Batch;
 use super::summary::Summary;
@@ -12,7 +12,8 @@ use std::path::{Path, PathBuf};
 const LOOKED_AT: u64 = 1 << 20;
 
 /// What deleting a state file does.
-pub(super) const START_AGAIN: &str = "to import from the start (rows that already arrived count as duplicates, unless they have changed and have no ID column)";
+pub(super) const START_AGAIN: &str = "to import from the start (rows that already arrived count as duplicates, but if the file \
+    was edited and has no ID column, remove them first or they can count twice)";
 
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -96,7 +97,7 @@ impl Resume {
             }
         };
         let start_again = format!("delete {} {START_AGAIN}", path.display());
-        let state: State = serde_json::from_str(&text).map_err(|e| {
+        let mut state: State = serde_json::from_str(&text).map_err(|e| {
             CliError::no(format!(
                 "{} is not an import's state file ({e}); {start_again}",
                 path.display()
@@ -128,6 +129,7 @@ impl Resume {
         } else {
             None
         };
+        state.contents = fresh.contents;
         match differs {
             Some(how) => Err(CliError::no(format!(
                 "the state file {} {how}; {start_again}",
