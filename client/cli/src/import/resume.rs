@@ -12,8 +12,8 @@ use std::path::{Path, PathBuf};
 const LOOKED_AT: u64 = 1 << 20;
 
 /// What deleting a state file does.
-pub(super) const START_AGAIN: &str = "to import from the start (rows that already arrived count as duplicates, but if the file \
-    was edited and has no ID column, remove them first or they can count twice)";
+pub(super) const START_AGAIN: &str = "to import from the start (rows that already arrived count as duplicates; but without \
+    --id an edited row counts again, and with neither --id nor --time, one edit can make every row count again)";
 
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
