@@ -207,6 +207,7 @@ pub fn condition_to(part: &ConditionPart) -> v1::Condition {
         Holds::Yes => (State::Holds, Vec::new(), String::new()),
         Holds::No => (State::DoesNotHold, Vec::new(), String::new()),
         Holds::Unknown { missing } => (State::Unknown, missing.clone(), String::new()),
+        Holds::PerSignal => (State::PerSignal, Vec::new(), String::new()),
         Holds::Error(error) => (State::Error, Vec::new(), error.clone()),
     };
     v1::Condition {

@@ -228,8 +228,24 @@ pub enum Holds {
         /// The paths, as written.
         missing: Vec<String>,
     },
+    /// The part needs only values of `signal`, so it has no result between signals.
+    PerSignal,
     /// The part cannot be evaluated, for this reason.
     Error(String),
+}
+
+impl Holds {
+    /// The result of a part that lacks these values. Between signals, those of `signal` are out of scope rather than missing.
+    fn without(mut missing: Vec<String>, scope: &Scope<'_>) -> Holds {
+        let is_of_signal = |path: &String| path.split(['.', '[']).next() == Some("signal");
+        if scope.signal.is_none() && missing.iter().any(is_of_signal) {
+            missing.retain(|path| !is_of_signal(path));
+            if missing.is_empty() {
+                return Holds::PerSignal;
+            }
+        }
+        Holds::Unknown { missing }
+    }
 }
 
 impl Expression {
@@ -305,7 +321,7 @@ impl Expression {
             let state = match holds(node, base, scope) {
                 Ok(true) => Holds::Yes,
                 Ok(false) => Holds::No,
-                Err(Miss::Unknown(missing)) => Holds::Unknown { missing },
+                Err(Miss::Unknown(missing)) => Holds::without(missing, scope),
                 Err(Miss::Error(error)) => Holds::Error(error),
             };
             let overlooked = state == Holds::No;

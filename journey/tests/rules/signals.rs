@@ -420,6 +420,30 @@ fn a_completed_pattern_fires_when_its_condition_becomes_true() {
 }
 
 #[test]
+fn why_does_not_call_the_values_of_a_signal_missing() {
+    let each = "(checked on each signal)";
+    for (when, result, missing) in [
+        ("signal.data.total > 50", each, vec![]),
+        (r#"signal.data["Net Total"] > 50"#, each, vec![]),
+        (
+            "signal.data.total > customer.limit",
+            "(customer.limit has never arrived)",
+            vec!["customer.limit"],
+        ),
+    ] {
+        let text = format!(
+            "journey: j\nentry: [{{ on: a.start }}]\nstages:\n  - stage: one\n    transitions: [{{ to: end, on: a.paid, when: '{when}' }}]\n  - {{ stage: end, end: done }}\n"
+        );
+        let mut world = check(&text, &[("0s", "a.start", "started one", "*")]);
+        let (answer, _) = world.step("1h", r#"a.paid {"total":10}"#);
+        assert_eq!(answer, "unmatched");
+        let why = world.why("2h").ways.remove(0);
+        assert!(why.text.ends_with(result), "{}", why.text);
+        assert_eq!(why.missing, missing);
+    }
+}
+
+#[test]
 fn a_signal_moves_each_of_several_journeys_once() {
     let other = LOAN.replace("journey: loan", "journey: other");
     crate::helper::check_all(

@@ -125,6 +125,18 @@ async fn answers(server: &Server) -> Result<serde_json::Value> {
     Ok(all.into())
 }
 
+/// Corrects a wrong result in the recorded answers: `why` said that `signal.data.n` had never arrived, although it had.
+fn corrected(mut answers: serde_json::Value) -> serde_json::Value {
+    let way = &mut answers["execution why --customer id=waits --journey aufnahme"][0]["ways"][0];
+    way["text"] =
+        "to `two`: waits for a signal `k.up`, when `signal.data.n > 1` (checked on each signal)"
+            .into();
+    way["missing"] = serde_json::json!([]);
+    way["conditions"][0]["missing"] = serde_json::json!([]);
+    way["conditions"][0]["state"] = "per_signal".into();
+    answers
+}
+
 /// What is missing or different in `now`: there may be more in it than there was, but not less.
 fn missing(place: &str, then: &serde_json::Value, now: &serde_json::Value) -> Vec<String> {
     use serde_json::Value as V;
@@ -249,7 +261,7 @@ async fn read(place: &Path) -> Result<()> {
     }
     // programs read the same answers and metrics; the oldest folder has none
     if let Ok(then) = File::open(place.join("answers.json")) {
-        let then: serde_json::Value = serde_json::from_reader(then)?;
+        let then = corrected(serde_json::from_reader(then)?);
         let gone = missing("", &then, &answers(&server).await?);
         ensure!(gone.is_empty(), "{gone:#?}");
     }

@@ -36,7 +36,7 @@ test("what is waited for, and what happens if it does not come", () => {
     "Waiting for docs.file.uploaded. Otherwise, they move to “Abandoned” on Thu 24 Dec at 10:00.",
   );
   expect(nudged.ways.map((way) => wayRow(way, loan))).toMatchObject([
-    { number: 1, sign: "signal", text: "docs.file.uploaded", to: "Documents submitted", state: "not received" },
+    { number: 1, sign: "signal", text: "docs.file.uploaded", to: "Documents submitted", state: "not triggered yet" },
     { number: 2, sign: "time", text: "after 11 days", to: "Abandoned", state: "" },
   ]);
   expect(nudged.deadlines.map((way) => deadlineRow(way, loan))).toMatchObject([

@@ -91,7 +91,8 @@ function stateOf(way: Way, sign: Sign, signals: number): string {
   if (way.state === Way_State.DONE) return "done in this visit";
   const left = way.waitsFor.length;
   if (sign === "signal" && left < signals) return `still waiting for ${list(way.waitsFor)}`;
-  if (sign === "signal") return left === 1 ? "not received" : "none received";
+  // The signal may have arrived in an earlier stage, failed a condition, or be queued behind a pause.
+  if (sign === "signal") return "not triggered yet";
   if (sign === "time") return way.opensAt === undefined ? "not scheduled" : "";
   if (sign === "hand") return "manual only";
   return "";

@@ -152,6 +152,7 @@ pub(super) fn words(
             Holds::Unknown { missing } => {
                 write!(text, "`{}` ({})", part.source, absent(missing, early))
             }
+            Holds::PerSignal => write!(text, "`{}` (checked on each signal)", part.source),
             Holds::Error(error) => write!(text, "`{}` (cannot be computed: {error})", part.source),
         };
     }
