@@ -281,7 +281,13 @@ impl Asking<'_> {
         waits_for: Vec<Waiting>,
         when: Option<&Expression>,
     ) -> Way {
-        let parts = when.map_or(Vec::new(), |w| w.parts(&self.compiled.base, &self.scope));
+        let mut parts = when.map_or(Vec::new(), |w| w.parts(&self.compiled.base, &self.scope));
+        if waits_for
+            .iter()
+            .any(|w| matches!(w, Waiting::Signal { .. }))
+        {
+            parts.iter_mut().for_each(ConditionPart::defer_to_signal);
+        }
         let mut missing: Vec<String> = Vec::new();
         for part in &parts {
             if let Holds::Unknown { missing: paths } = &part.state {

@@ -216,6 +216,27 @@ pub struct ConditionPart {
     pub note: Option<String>,
     /// The values that the part tests.
     pub observed: Observed,
+    reads_signal: bool,
+}
+
+impl ConditionPart {
+    /// Withdraws a result that was computed without a signal, if the part will be checked against one. Other values that are
+    /// missing stay in the result.
+    pub(crate) fn defer_to_signal(&mut self) {
+        if !self.reads_signal {
+            return;
+        }
+        self.note = None;
+        self.observed.detail.clear();
+        self.observed.actual.clear();
+        if let Holds::Unknown { missing } = &mut self.state {
+            missing.retain(|path| path.split(['.', '[']).next() != Some("signal"));
+            if !missing.is_empty() {
+                return;
+            }
+        }
+        self.state = Holds::PerSignal;
+    }
 }
 
 /// The result of one part of a condition.
@@ -228,24 +249,10 @@ pub enum Holds {
         /// The paths, as written.
         missing: Vec<String>,
     },
-    /// The part needs only values of `signal`, so it has no result between signals.
+    /// The result depends on the next signal.
     PerSignal,
     /// The part cannot be evaluated, for this reason.
     Error(String),
-}
-
-impl Holds {
-    /// The result of a part that lacks these values. Between signals, those of `signal` are out of scope rather than missing.
-    fn without(mut missing: Vec<String>, scope: &Scope<'_>) -> Holds {
-        let is_of_signal = |path: &String| path.split(['.', '[']).next() == Some("signal");
-        if scope.signal.is_none() && missing.iter().any(is_of_signal) {
-            missing.retain(|path| !is_of_signal(path));
-            if missing.is_empty() {
-                return Holds::PerSignal;
-            }
-        }
-        Holds::Unknown { missing }
-    }
 }
 
 impl Expression {
@@ -321,12 +328,13 @@ impl Expression {
             let state = match holds(node, base, scope) {
                 Ok(true) => Holds::Yes,
                 Ok(false) => Holds::No,
-                Err(Miss::Unknown(missing)) => Holds::without(missing, scope),
+                Err(Miss::Unknown(missing)) => Holds::Unknown { missing },
                 Err(Miss::Error(error)) => Holds::Error(error),
             };
             let overlooked = state == Holds::No;
             ConditionPart {
                 source: source.to_owned(),
+                reads_signal: node.reads(tree::Root::Signal),
                 observed: observed::observe(node, state == Holds::Yes, base, scope),
                 state,
                 note: overlooked

@@ -424,6 +424,8 @@ fn why_does_not_call_the_values_of_a_signal_missing() {
     let each = "(checked on each signal)";
     for (when, result, missing) in [
         ("signal.data.total > 50", each, vec![]),
+        ("!has(signal.data.total)", each, vec![]),
+        ("has(customer.limit)", "(does not hold)", vec![]),
         (r#"signal.data["Net Total"] > 50"#, each, vec![]),
         (
             "signal.data.total > customer.limit",

@@ -35,6 +35,28 @@ pub(super) enum Node {
 }
 
 impl Node {
+    /// Whether the node contains a path that starts with `root`, outside the filters of `happened`, `count` and `sum`.
+    pub(super) fn reads(&self, root: Root) -> bool {
+        let reads = |node: &Node| node.reads(root);
+        match self {
+            Node::Literal(_) | Node::Local => false,
+            Node::Happened(_) | Node::Measure(_) | Node::InAudience(_) => false,
+            Node::Path(path) => path.root == root,
+            Node::Select(node, _) | Node::Matches(node, _) => reads(node),
+            Node::Has(node) | Node::Not(node) | Node::Negate(node) => reads(node),
+            Node::Index(from, index) => reads(from) || reads(index),
+            Node::And(nodes) | Node::Or(nodes) | Node::List(nodes) | Node::Call(_, nodes) => {
+                nodes.iter().any(reads)
+            }
+            Node::If(parts) => parts.iter().any(reads),
+            Node::Binary(_, sides) => sides.iter().any(reads),
+            Node::Map(entries) => entries.iter().any(|(k, v)| reads(k) || reads(v)),
+            Node::Macro(each) => {
+                reads(&each.range) || each.filter.iter().any(reads) || reads(&each.body)
+            }
+        }
+    }
+
     /// Whether the result may contain the value of a path that `is_wanted` accepts. A path that
     /// only selects a branch, like `a` in `a ? b : c`, does not count.
     pub(super) fn may_return(&self, is_wanted: &dyn Fn(&str) -> bool) -> bool {
