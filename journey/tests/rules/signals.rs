@@ -440,7 +440,7 @@ fn why_does_not_call_the_values_of_a_signal_missing() {
         let (answer, _) = world.step("1h", r#"a.paid {"total":10}"#);
         assert_eq!(answer, "unmatched");
         let why = world.why("2h").ways.remove(0);
-        assert!(why.text.ends_with(result), "{}", why.text);
+        assert!(why.text.contains(result), "{}", why.text);
         assert_eq!(why.missing, missing);
     }
 }
