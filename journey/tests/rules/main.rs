@@ -38,6 +38,7 @@ mod migration;
 mod migration_properties;
 mod newest;
 mod notices;
+mod patterns;
 mod pause;
 mod properties;
 mod proving;

@@ -1,6 +1,6 @@
 //! The values that `why` shows beside each condition.
 
-use crate::helper::World;
+use crate::helper::{World, check};
 use sojourn_journey::expr::Observed;
 
 /// Observes a condition for one customer. A second part that is never true keeps the execution in its stage.
@@ -78,4 +78,30 @@ fn programs_get_the_two_values_separately() {
     assert_eq!((&*found.actual, &*found.expected), ("12", "at least 50"));
     let found = observed("customer.missing == 1");
     assert_eq!((&*found.actual, &*found.expected), ("", "1"));
+}
+
+#[test]
+fn why_does_not_call_the_values_of_a_signal_missing() {
+    let each = "(checked on each signal)";
+    for (when, result, missing) in [
+        ("signal.data.total > 50", each, vec![]),
+        ("!has(signal.data.total)", each, vec![]),
+        ("has(customer.limit)", "(does not hold)", vec![]),
+        (r#"signal.data["Net Total"] > 50"#, each, vec![]),
+        (
+            "signal.data.total > customer.limit",
+            "(customer.limit has never arrived)",
+            vec!["customer.limit"],
+        ),
+    ] {
+        let text = format!(
+            "journey: j\nentry: [{{ on: a.start }}]\nstages:\n  - stage: one\n    transitions: [{{ to: end, on: a.paid, when: '{when}' }}]\n  - {{ stage: end, end: done }}\n"
+        );
+        let mut world = check(&text, &[("0s", "a.start", "started one", "*")]);
+        let (answer, _) = world.step("1h", r#"a.paid {"total":10}"#);
+        assert_eq!(answer, "unmatched");
+        let why = world.why("2h").ways.remove(0);
+        assert!(why.text.contains(result), "{}", why.text);
+        assert_eq!(why.missing, missing);
+    }
 }
