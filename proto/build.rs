@@ -17,6 +17,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     std::fs::write(out.join("bare.bin"), bare.encode_to_vec())?;
     std::fs::write(out.join("rpc.rs"), rpc_types(&set)?)?;
     std::fs::write(out.join("scope.rs"), scopes(&set)?)?;
+    let names = Vec::from_iter(requests(&set));
+    std::fs::write(out.join("requests.rs"), format!("{names:?}"))?;
     // The codec looks up the schema of a request by its name.
     let mut config = tonic_prost_build::Config::new();
     config.enable_type_names();
@@ -93,20 +95,25 @@ fn rpc_types(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
     Ok(code)
 }
 
-/// Implements `Scoped` for every public request, for `src/scope.rs`.
-fn scopes(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
-    let public = || set.file.iter().filter(|f| f.package() == "sojourn.v1");
-    let messages: BTreeMap<_, _> = public()
-        .flat_map(|file| &file.message_type)
-        .map(|message| (format!(".sojourn.v1.{}", message.name()), message))
-        .collect();
-    let requests: BTreeSet<_> = public()
+/// The full names of the public requests, each with a leading dot.
+fn requests(set: &FileDescriptorSet) -> BTreeSet<&str> {
+    let public = set.file.iter().filter(|f| f.package() == "sojourn.v1");
+    public
         .flat_map(|file| &file.service)
         .flat_map(|service| &service.method)
         .map(|method| method.input_type())
+        .collect()
+}
+
+/// Implements `Scoped` for every public request, for `src/scope.rs`.
+fn scopes(set: &FileDescriptorSet) -> Result<String, std::fmt::Error> {
+    let public = set.file.iter().filter(|f| f.package() == "sojourn.v1");
+    let messages: BTreeMap<_, _> = public
+        .flat_map(|file| &file.message_type)
+        .map(|message| (format!(".sojourn.v1.{}", message.name()), message))
         .collect();
     let mut code = String::new();
-    for request in requests {
+    for request in requests(set) {
         let name = request.replace(".sojourn.v1.", "crate::v1::");
         writeln!(code, "impl Scoped for {name} {{")?;
         match field_path(&messages, request, "workspace", "as_ref") {

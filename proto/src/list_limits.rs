@@ -8,7 +8,7 @@ use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_f
 use prost::{Message as _, Name};
 use prost_types::field_descriptor_proto::{Label, Type};
 use prost_types::{DescriptorProto, FileDescriptorSet};
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 use std::sync::LazyLock;
 
 /// The maximum number of signals in one batch.
@@ -17,6 +17,9 @@ pub const BATCH_SIGNALS: usize = 1_000;
 pub const REQUEST_ITEMS: usize = 100_000;
 
 const PUBLIC_PACKAGE: &str = "sojourn.v1";
+/// The full names of the public requests, sorted. They are kept apart from [`SCHEMAS`] so that a client, which decodes only
+/// responses, never has to load the descriptors.
+const REQUESTS: &[&str] = &include!(concat!(env!("OUT_DIR"), "/requests.rs"));
 /// prost refuses messages that nest deeper than this.
 const MAX_DEPTH: usize = 100;
 
@@ -34,8 +37,11 @@ pub(crate) fn check<M: Name>(mut encoded: &[u8]) -> Result<(), TooMany> {
         return Ok(());
     }
     let name = format!(".{}", M::full_name());
-    let request = SCHEMAS.requests.contains(&name);
-    let Some(fields) = SCHEMAS.messages.get(&name).filter(|_| request) else {
+    // The stream carries each signal as bytes, which are decoded separately.
+    if name != ".sojourn.v1.Signal" && REQUESTS.binary_search(&name.as_str()).is_err() {
+        return Ok(());
+    }
+    let Some(fields) = SCHEMAS.messages.get(&name) else {
         return Ok(());
     };
     match count(fields, &mut encoded, 0, 0, &mut 0) {
@@ -136,22 +142,15 @@ enum Content {
 #[derive(Default)]
 struct Schemas {
     messages: HashMap<String, Vec<Field>>,
-    requests: HashSet<String>,
 }
 
 static SCHEMAS: LazyLock<Schemas> = LazyLock::new(|| {
     let mut schemas = Schemas::default();
-    // The stream carries each signal as bytes, which are decoded separately.
-    schemas.requests.insert(".sojourn.v1.Signal".to_owned());
     // The build script encoded these descriptors, so they decode.
     let files = FileDescriptorSet::decode(BARE_DESCRIPTORS)
         .unwrap_or_default()
         .file;
     for file in files.iter().filter(|file| file.package() == PUBLIC_PACKAGE) {
-        let methods = file.service.iter().flat_map(|service| &service.method);
-        schemas
-            .requests
-            .extend(methods.map(|method| method.input_type().to_owned()));
         schemas.add(&format!(".{PUBLIC_PACKAGE}"), &file.message_type);
     }
     schemas
