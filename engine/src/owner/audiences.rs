@@ -71,7 +71,7 @@ async fn wake_due(shard: &Shard) {
         let (hashes, first) = {
             let due = &mut context.state.lock().audiences_due;
             (
-                due.take(now, turns::DECISIONS, now.plus(RETRY)),
+                due.take(now, turns::REFRESHES, now.plus(RETRY)),
                 due.first(),
             )
         };

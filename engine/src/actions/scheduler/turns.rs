@@ -11,8 +11,11 @@ use std::time::Duration;
 use tokio::sync::{AcquireError, Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-/// The most inputs, such as timers, that a shard may submit in one turn.
-pub(crate) const DECISIONS: usize = 80;
+/// The most inputs, such as timers, that a shard may submit in one turn. A signal waits for half a turn on average, so longer
+/// turns delay signals, while shorter ones need more log entries. `trial timers` measures both effects.
+const DECISIONS: usize = 40;
+/// The most customers whose audience memberships are refreshed in one turn.
+pub(crate) const REFRESHES: usize = 80;
 /// A turn ends after this long, so that a stalled shard does not hold up the others.
 const LONGEST: Duration = Duration::from_millis(100);
 /// A turn stops counting as in flight after this long. It must exceed the time of a commit on a busy node.

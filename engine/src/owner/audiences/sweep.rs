@@ -87,7 +87,7 @@ async fn sweep(shard: &Shard, wanted: Arc<Wanted>, from: u64) -> Result<(), Stri
         let read = async { context.env.executor.blocking(read).await };
         let (behind, after) = turns::take(shard.runner.turns(), read).await.flatten()?;
         let mut is_done = true;
-        for records in behind.chunks(turns::DECISIONS) {
+        for records in behind.chunks(turns::REFRESHES) {
             is_done &= refresh(shard, records.to_vec()).await;
         }
         if !is_done {
