@@ -391,7 +391,7 @@ fn way(way: &v1::Way) -> Value {
 pub(super) fn condition(c: &v1::Condition) -> Value {
     json!({
         "source": c.source, "state": condition_state(c.state), "missing": c.missing, "error": c.error,
-        "actual": c.actual, "expected": c.expected, "detail": c.detail,
+        "actual": c.actual, "expected": c.expected, "detail": c.detail, "is_alternative": c.is_alternative,
     })
 }
 

@@ -218,5 +218,6 @@ pub fn condition_to(part: &ConditionPart) -> v1::Condition {
         actual: part.observed.actual.clone(),
         expected: part.observed.expected.clone(),
         detail: part.observed.detail.clone(),
+        is_alternative: part.is_alternative,
     }
 }

@@ -200,6 +200,26 @@ fn came_too_early(
     early
 }
 
+/// The `when` of a transition or an exit rule.
+#[derive(Clone, Copy, Default)]
+struct Guard<'a> {
+    when: Option<&'a Expression>,
+    /// Whether an arriving signal is in scope when the condition is evaluated.
+    sees_signal: bool,
+}
+
+impl Guard<'_> {
+    fn of(transition: &Transition) -> Guard<'_> {
+        Guard {
+            when: transition.when.as_ref(),
+            sees_signal: matches!(
+                transition.trigger,
+                Trigger::Any(_) | Trigger::All { .. } | Trigger::Sequence { .. }
+            ),
+        }
+    }
+}
+
 struct Asking<'a> {
     compiled: &'a Compiled,
     state: &'a Execution,
@@ -221,7 +241,7 @@ impl Asking<'_> {
             to,
             lead,
             waits_for,
-            transition.when.as_ref(),
+            Guard::of(transition),
         );
         if way.opens_at.is_some() && pins::is_kept(self.state, &transition.place) {
             way.text
@@ -264,13 +284,21 @@ impl Asking<'_> {
             .outcome
             .as_ref()
             .map_or("exit".to_owned(), |o| format!("exit with outcome `{o}`"));
-        self.describe(
+        let mut way = self.describe(
             &exit.place,
             exit.outcome.clone().unwrap_or_default(),
             lead,
             waits_for,
-            exit.when.as_ref(),
-        )
+            Guard {
+                when: exit.when.as_ref(),
+                sees_signal: true,
+            },
+        );
+        if exit.on.is_empty() && exit.when.as_ref().is_some_and(|w| w.uses("signal")) {
+            way.text
+                .push_str("; without `on`, this rule sees only signals that change a value");
+        }
+        way
     }
 
     fn describe(
@@ -279,13 +307,10 @@ impl Asking<'_> {
         to: String,
         lead: String,
         waits_for: Vec<Waiting>,
-        when: Option<&Expression>,
+        Guard { when, sees_signal }: Guard<'_>,
     ) -> Way {
         let mut parts = when.map_or(Vec::new(), |w| w.parts(&self.compiled.base, &self.scope));
-        if waits_for
-            .iter()
-            .any(|w| matches!(w, Waiting::Signal { .. }))
-        {
+        if sees_signal {
             parts.iter_mut().for_each(ConditionPart::defer_to_signal);
         }
         let mut missing: Vec<String> = Vec::new();

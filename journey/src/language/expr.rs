@@ -216,6 +216,8 @@ pub struct ConditionPart {
     pub note: Option<String>,
     /// The values that the part tests.
     pub observed: Observed,
+    /// Whether the part is joined to the others by `||`.
+    pub is_alternative: bool,
     reads_signal: bool,
 }
 
@@ -334,6 +336,7 @@ impl Expression {
             let overlooked = state == Holds::No;
             ConditionPart {
                 source: source.to_owned(),
+                is_alternative: self.any_part_is_enough(),
                 reads_signal: node.reads(tree::Root::Signal),
                 observed: observed::observe(node, state == Holds::Yes, base, scope),
                 state,

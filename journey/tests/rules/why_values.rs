@@ -1,7 +1,8 @@
 //! The values that `why` shows beside each condition.
 
 use crate::helper::{World, check};
-use sojourn_journey::expr::Observed;
+use sojourn_journey::expr::{Holds, Observed};
+use sojourn_journey::why::Explanation;
 
 /// Observes a condition for one customer. A second part that is never true keeps the execution in its stage.
 fn observed(condition: &str) -> Observed {
@@ -103,5 +104,55 @@ fn why_does_not_call_the_values_of_a_signal_missing() {
         let why = world.why("2h").ways.remove(0);
         assert!(why.text.contains(result), "{}", why.text);
         assert_eq!(why.missing, missing);
+    }
+}
+
+/// Explains a stage with one transition, after the signals `a.one` and `a.two` have failed to move the customer.
+fn after_two_signals(transition: &str) -> Explanation {
+    let text = format!(
+        "journey: j\nentry: [{{ on: a.start }}]\nexit: [{{ when: 'signal.data.total > 90' }}]\nstages:\n  - stage: one\n    transitions: [{{ to: end, {transition} }}]\n  - {{ stage: end, end: done }}\n"
+    );
+    let mut world = check(&text, &[("0s", "a.start", "started one", "*")]);
+    world.step("1h", "a.one");
+    world.step("2h", r#"a.two {"total":10}"#);
+    world.why("3h")
+}
+
+#[test]
+fn only_rules_that_can_read_a_signal_are_checked_on_each_one() {
+    for (trigger, reads_signal) in [
+        ("on: a.two", true),
+        ("all: [a.one, a.two]", true),
+        ("sequence: [a.one, a.two]", true),
+        ("after: 2d", false),
+        ("absent: a.replied, after: a.opened, within: 2d", false),
+    ] {
+        let when = "signal.data.total > 50 || customer.vip";
+        let why = after_two_signals(&format!("{trigger}, when: '{when}'"));
+        let is_per_signal = why.ways[0].parts[0].state == Holds::PerSignal;
+        assert_eq!(is_per_signal, reads_signal, "{trigger}");
+        assert_eq!(why.exits[0].parts[0].state, Holds::PerSignal);
+        assert!(
+            why.exits[0]
+                .text
+                .ends_with("only signals that change a value")
+        );
+    }
+}
+
+#[test]
+fn parts_are_joined_as_the_condition_joins_them() {
+    for (when, joined, any) in [
+        ("customer.a || customer.b", "; or `customer.b`", true),
+        ("customer.a && customer.b", "; and `customer.b`", false),
+        (
+            "(customer.a || customer.b) && customer.c",
+            "; and `customer.c`",
+            false,
+        ),
+    ] {
+        let way = after_two_signals(&format!("when: '{when}'")).ways.remove(0);
+        assert!(way.text.contains(joined), "{}", way.text);
+        assert_eq!(way.parts[0].is_alternative, any, "{when}");
     }
 }

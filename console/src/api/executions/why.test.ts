@@ -63,6 +63,20 @@ test("a condition says which part does not hold, and what never arrived", () => 
   });
 });
 
+test("conditions joined by || are alternatives", () => {
+  const conditions = ["paid", "waived"].map((status) => ({
+    source: `Shop.Order.status == "${status}"`,
+    isAlternative: true,
+    state: State.DOES_NOT_HOLD,
+  }));
+  const way = { place: "stage/confirmed/transition/0", conditions };
+  const confirmed = why("confirmed", { ways: [way] });
+  expect(summary(confirmed, welcome, today)).toBe(
+    "Waiting until Shop.Order.status is paid or Shop.Order.status is waived.",
+  );
+  expect(confirmed.ways.map((one) => wayRow(one, welcome).text)).toEqual(["any of these conditions"]);
+});
+
 test("of a pattern, what is still missing is named", () => {
   const way = { place: "stage/documents_submitted/transition/0", to: "live", waitsFor: ["books.account.opened"] };
   const [only] = why("documents_submitted", { ways: [way] }).ways;

@@ -27,6 +27,8 @@ export interface ConditionRow {
   detail: string;
   /** The values that it tests, such as "is `paid`, expected `Paid`". Values are between backticks. */
   values: string;
+  /** Only one of the conditions with this flag has to be met. */
+  isAlternative: boolean;
 }
 
 export interface WayRow {
@@ -57,11 +59,12 @@ const conditionStates: Record<Condition_State, ConditionRow["state"]> = {
   [Condition_State.PER_SIGNAL]: "each signal",
 };
 
-const conditionRow = ({ source, state, missing, error, detail }: Condition): ConditionRow => ({
+const conditionRow = ({ source, state, missing, error, detail, isAlternative }: Condition): ConditionRow => ({
   source,
   state: conditionStates[state] ?? "not met",
   detail: state === Condition_State.ERROR ? error : missing.join(", "),
   values: detail,
+  isAlternative,
 });
 
 /** Removes duplicates: the server lists a condition once for each signal type of a transition. */
@@ -120,7 +123,7 @@ export function wayRow(given: Way, journey: Journey | undefined): WayRow {
     text:
       text === ""
         ? conditions.length > 1
-          ? "all of these conditions"
+          ? `${conditions[0]?.isAlternative ? "any" : "all"} of these conditions`
           : conditions[0]
             ? conditionLabel(conditions[0].source)
             : "condition is met"
@@ -180,7 +183,10 @@ function waitsFor(ways: readonly WayRow[]): string | undefined {
   const signals = ways.filter((way) => way.sign === "signal" && !way.closed).map((way) => way.remaining ?? way.text);
   const conditions = ways
     .filter((way) => way.sign === "condition")
-    .map((way) => way.conditions.filter((condition) => condition.state !== "met"))
+    .flatMap((way) => {
+      const open = way.conditions.filter((condition) => condition.state !== "met");
+      return open[0]?.isAlternative ? open.map((condition) => [condition]) : [open];
+    })
     .filter((open) => open.length > 0)
     .map((open, at, all) => {
       // Several outcomes of one task name it only once.

@@ -113,10 +113,11 @@ const withDurations = (text: string) =>
 function Conditions({ rows, alone }: { rows: ConditionRow[]; alone: boolean }) {
   return (
     <ul className={style.conditions}>
-      {rows.map(({ source, state, detail, values }) => {
+      {rows.map(({ source, state, detail, values, isAlternative }, at) => {
         const { tone, icon } = conditionLook[state];
         return (
           <li key={source}>
+            {isAlternative && <Quiet>{rows[at - 1]?.isAlternative ? "or" : "either"}</Quiet>}
             {!alone && <span title={source}>{conditionLabel(source)}</span>}
             <Tag tone={tone} icon={icon}>
               {state === "not set" && detail !== ""

@@ -1,6 +1,6 @@
 //! Explains what happens within a stage: transitions without `to`, and reminders.
 
-use super::{Asking, Waiting, Way};
+use super::{Asking, Guard, Waiting, Way};
 use crate::compiled::{Stage, Transition, Trigger};
 use crate::execution::Timer;
 use crate::expr::Miss;
@@ -12,10 +12,10 @@ impl Asking<'_> {
         let is_done = !matches!(transition.trigger, Trigger::Any(_)) && self.state.has_acted(place);
         let mut way = if is_done {
             let text = "act and stay: already done in this visit".to_owned();
-            self.describe(place, stage, text, Vec::new(), None)
+            self.describe(place, stage, text, Vec::new(), Guard::default())
         } else {
-            let (lead, when) = ("act and stay".to_owned(), transition.when.as_ref());
-            self.describe(place, stage, lead, waits_for, when)
+            let lead = "act and stay".to_owned();
+            self.describe(place, stage, lead, waits_for, Guard::of(transition))
         };
         self.explain_wait(transition, &mut way);
         (way.stays, way.is_done) = (true, is_done);

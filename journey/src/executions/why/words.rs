@@ -140,6 +140,7 @@ pub(super) fn words(
         text.push_str(match (n, triggered) {
             (0, true) => ", when ",
             (0, false) => ": waits until ",
+            _ if part.is_alternative => "; or ",
             _ => "; and ",
         });
         let _ = match &part.state {
