@@ -77,6 +77,13 @@ test("conditions joined by || are alternatives", () => {
   expect(confirmed.ways.map((one) => wayRow(one, welcome).text)).toEqual(["any of these conditions"]);
 });
 
+test("an alternative is listed even if the signal's filter repeats it", () => {
+  const source = "signal.data.n > 1";
+  const conditions = [{ source }, { source }, { source, isAlternative: true }];
+  const [way] = why("a", { ways: [{ place: "stage/a/transition/0", conditions }] }).ways;
+  expect(way && wayRow(way, undefined).conditions.map((row) => row.isAlternative)).toEqual([false, true]);
+});
+
 test("of a pattern, what is still missing is named", () => {
   const way = { place: "stage/documents_submitted/transition/0", to: "live", waitsFor: ["books.account.opened"] };
   const [only] = why("documents_submitted", { ways: [way] }).ways;

@@ -69,7 +69,10 @@ const conditionRow = ({ source, state, missing, error, detail, isAlternative }: 
 
 /** Removes duplicates: the server lists a condition once for each signal type of a transition. */
 const once = (conditions: ConditionRow[]) =>
-  conditions.filter((one, at) => conditions.findIndex((other) => other.source === one.source) === at);
+  conditions.filter(
+    (one, at) =>
+      conditions.findIndex((other) => other.source === one.source && other.isAlternative === one.isAlternative) === at,
+  );
 
 function textOf(way: Way, journey: Journey | undefined): { sign: Sign; text: string } {
   const path = journey ? pathOf(way.place, journey) : [];
