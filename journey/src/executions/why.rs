@@ -296,7 +296,7 @@ impl Asking<'_> {
         );
         if exit.on.is_empty() && exit.when.as_ref().is_some_and(|w| w.uses("signal")) {
             way.text
-                .push_str("; without `on`, this rule sees only signals that change a value");
+                .push_str("; without `on`, this rule can miss signals that change no value");
         }
         way
     }

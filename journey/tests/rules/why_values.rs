@@ -135,7 +135,7 @@ fn only_rules_that_can_read_a_signal_are_checked_on_each_one() {
         assert!(
             why.exits[0]
                 .text
-                .ends_with("only signals that change a value")
+                .ends_with("miss signals that change no value")
         );
     }
 }
